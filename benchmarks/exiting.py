@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable
 from typing import NoReturn
 
-from kubeproof.conformance.record.interruption import interrupt_on_signals
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Verdict
 
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 
 Json = dict[str, Any]
 

@@ -30,7 +30,7 @@ from kubeproof.conformance.conform.real.control_plane import (
 from kubeproof.conformance.conform.real.waiting import wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY

@@ -337,7 +337,7 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
 def _serve_command(options: Options, command: Sequence[str]) -> int:
     """Run a command on a cluster, and check the Run. Returns the command's exit code, or that of the check if the former is 0."""
     from kubeproof.conformance.check import check_file
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.interruption import interrupt_on_signals
     from kubeproof.conformance.serve.background import IN_CLUSTER, serve_in_background
     from kubeproof.conformance.serve.command import run_command
 

@@ -32,6 +32,7 @@ MOVED = {
         for name in ("cluster", "excerpt", "workloads")
     },
     "conformance.conform.cluster.cleanup": "conformance.conform.cluster.inventory",
+    "conformance.record.interruption": "conformance.run.interruption",
     "conformance.conform.cluster.retries": "conformance.record.kubernetes.retries",
     "conformance.conform.generated.known_bugs": "conformance.conform.excuses.bugs",
     "conformance.conform.generated.openings": "conformance.conform.excuses.bugs.openings",

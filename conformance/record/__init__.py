@@ -1,5 +1,4 @@
 """`kubeproof record`: sends requests to a real system and writes a trace that `kubeproof check` can verify.
 
-etcd/ records etcd or a replacement, and kubernetes/ records Kubernetes components. Both write through output.py, and use
-interruption.py to clean up when they are interrupted.
+etcd/ records etcd or a replacement, and kubernetes/ records Kubernetes components. Both write through output.py.
 """

@@ -7,6 +7,6 @@
 - Results: engines report findings.py and gaps.py, from which decision.py derives the Result of verdict.py, with its details/ and
   properties.py. names.py and configuration.py word mistakes in the input, and internal_errors.py our own.
   renaming.py puts the user's names into steps and pictures. english.py and long_values.py serve all messages.
-- The process: limits.py, children.py, orphans.py, collector.py, terminal.py, platforms.py and extras.py.
+- The process: limits.py, children.py, orphans.py, interruption.py, collector.py, terminal.py, platforms.py and extras.py.
 - The disk: files.py, cache.py, compiling.py and unfinished.py. outputs.py and tracked.py tell our files from the user's.
 """

@@ -11,13 +11,14 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing import parent_process
 from pathlib import Path
 from threading import Thread
 from typing import Any
 
 from kubeproof.conformance.run import orphans
+from kubeproof.conformance.run.interruption import defer_signals
 
 _AWAIT_EXIT = 'pids=; while read -r pid; do pids="$pids $pid"; done; echo "$pids" | "$@"'
 """A shell does the waiting, since a Python for each command would cost more time than many commands do."""
@@ -86,20 +87,21 @@ def start_command(
     `leaves_children`, a command that has exited by itself keeps what it has started in the background.
     """
     has_group = not is_in_foreground()
-    with subprocess.Popen(arguments, process_group=0 if has_group else None, **options) as process:
-        try:
-            watchdog = Watchdog(process.pid)
-        except OSError:  # Popen would wait for the command.
-            process.kill()
-            raise
-        try:
-            yield process
-        finally:
-            keeps_children = leaves_children and process.returncode is not None
-            if has_group and not keeps_children:
-                orphans.signal_group(process.pid, signal.SIGKILL)
-            process.kill()
-            watchdog.close()
+
+    def end() -> None:
+        keeps_children = leaves_children and process.returncode is not None
+        if has_group and not keeps_children:
+            orphans.signal_group(process.pid, signal.SIGKILL)
+        process.kill()
+
+    with ExitStack() as stack:
+        with defer_signals():  # An interruption within Popen would lose a command that already runs.
+            process = stack.enter_context(subprocess.Popen(arguments, process_group=0 if has_group else None, **options))
+            try:
+                stack.callback(Watchdog(process.pid).close)
+            finally:  # Popen would wait for the command, also if no watchdog could start.
+                stack.callback(end)
+        yield process
 
 
 def is_in_foreground() -> bool:

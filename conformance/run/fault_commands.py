@@ -9,10 +9,11 @@ from __future__ import annotations
 import re
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
 
 from kubeproof.conformance.run.children import start_command
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 OPTION = "--custom-fault"
@@ -30,19 +31,30 @@ def require_valid_commands(commands: Mapping[str, str]) -> None:
 
 
 @contextmanager
-def run_fault_command(name: str, command: str, limit_s: float, option: str = OPTION) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a command during a block, and for at most `limit_s` after it. Raises InvalidInput if the command has failed."""
+def run_fault_command(
+    name: str, command: str, limit_s: float, option: str = OPTION, stop_load: Callable[[], None] = lambda: None
+) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a command during a block that waits for its end. Raises InvalidInput if the command has failed.
+
+    After an error or an interruption, `stop_load` is called at once, and then the command gets `limit_s` to end.
+    """
     words = ["/bin/sh", "-c", f"trap '' INT HUP; {command}"]  # A terminal sends Ctrl-C and its hangup to the command, too.
-    with (
-        tempfile.TemporaryFile() as log,
-        start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log) as shell,
-    ):
+    with tempfile.TemporaryFile() as log, ExitStack() as stack:
         try:
+            with defer_signals():  # The fault may have begun before Popen returns.
+                starting = start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                shell = stack.enter_context(starting)
+                stack.callback(_await_end, shell, limit_s)
             yield shell
-        finally:
-            with suppress(subprocess.TimeoutExpired):
-                shell.wait(limit_s)
+        except BaseException:
+            stop_load()
+            raise
         if shell.returncode:
             log.seek(0)
             last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
             raise InvalidInput(option, None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
+
+
+def _await_end(shell: subprocess.Popen[bytes], limit_s: float) -> None:
+    with suppress(subprocess.TimeoutExpired):
+        shell.wait(limit_s)

@@ -11,7 +11,7 @@ from benchmarks.upstream_coverage.cloud.server import CloudServer
 from benchmarks.upstream_coverage.counters import SAVE
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
 from kubeproof.conformance.conform.real.waiting import wait_for
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.answers.controllers import checker

@@ -33,7 +33,7 @@ def _hash_run(options: ReplayOptions, path: str) -> str | None:
 
 def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.real.replay import RealCluster
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.interruption import interrupt_on_signals
 
     execution.resources.enter_context(interrupt_on_signals())
     cluster = execution.resources.enter_context(closing(RealCluster(options.read_lasting())))

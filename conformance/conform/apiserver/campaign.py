@@ -27,11 +27,11 @@ from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
 from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic

@@ -35,11 +35,11 @@ from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import client as store
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes import entries
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, load_settings
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate

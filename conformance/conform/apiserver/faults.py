@@ -109,14 +109,10 @@ FAULTS = (*UNDER_LOAD, COMPACT_DELETION)
 @contextmanager
 def run_command(bed: Testbed, name: str, command: str) -> Iterator[None]:
     """Run the user's shell command, which starts a fault and ends it. Raises InvalidInput if it fails."""
-    with run_fault_command(name, command, bed.timeout_s) as shell:
-        try:
-            bed.wait(lambda: shell.poll() is not None, 1)  # Nothing tells when the fault takes effect.
-            yield
-            bed.wait(lambda: shell.poll() is not None, inf)
-        except BaseException:
-            bed.stopped.set()
-            raise
+    with run_fault_command(name, command, bed.timeout_s, stop_load=bed.stopped.set) as shell:
+        bed.wait(lambda: shell.poll() is not None, 1)  # Nothing tells when the fault takes effect.
+        yield
+        bed.wait(lambda: shell.poll() is not None, inf)
 
 
 def inject(

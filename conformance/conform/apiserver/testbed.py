@@ -23,7 +23,6 @@ from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Informer, S
 from kubeproof.conformance.conform.apiserver.work import ATTEMPTS, Tally
 from kubeproof.conformance.conform.apiserver.writes import Change, State
 from kubeproof.conformance.conform.real.waiting import Inconclusive
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Found
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_release, name_resource, print_leftovers
@@ -32,6 +31,7 @@ from kubeproof.conformance.record.kubernetes.retries import TRANSIENT, send_with
 from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at

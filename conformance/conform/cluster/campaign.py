@@ -34,9 +34,9 @@ from kubeproof.conformance.conform.cluster.survey import (
 )
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.acceptance import try_accept
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import choose_release

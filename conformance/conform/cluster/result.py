@@ -30,7 +30,6 @@ from kubeproof.conformance.conform.cluster.survey import list_unserved
 from kubeproof.conformance.conform.cluster.watches import Watches
 from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.whole.checking import join_plans
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import print_leftovers
 from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
@@ -39,6 +38,7 @@ from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDif
 from kubeproof.conformance.run.features import Feature, Support
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.output_kinds import PLAN, RUN

@@ -20,7 +20,7 @@ from kubeproof.conformance.operators.harness.inputs import LOOPBACK, Operator
 from kubeproof.conformance.operators.harness.load import DelayMeter
 from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime
 from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate, write_certificate
 from kubeproof.conformance.serve.https import format_listener_url
 from kubeproof.conformance.systems.election.trace.events import Timers

@@ -26,7 +26,7 @@ from kubeproof.conformance.conform.real.requests import get_path, is_step
 from kubeproof.conformance.conform.real.schedule import Schedule
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.conform.real.writes import PATIENCE_S, Writes
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
 from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS

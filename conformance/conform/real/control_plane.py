@@ -25,7 +25,7 @@ from kubeproof.conformance.conform.real.client import API_SERVER, Client
 from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput

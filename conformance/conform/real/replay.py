@@ -21,12 +21,12 @@ from kubeproof.conformance.conform.real.lasting import Lasting, explain_untimed
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Result, shortened

@@ -22,8 +22,8 @@ from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.conformance.record.etcd.client import Client
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd

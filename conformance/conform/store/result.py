@@ -21,9 +21,9 @@ from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, UNAUTHEN
 from kubeproof.conformance.record.etcd.endpoint import Endpoint, NotReachable, connect_all
 from kubeproof.conformance.record.etcd.leftovers import describe_leftover
 from kubeproof.conformance.record.etcd.workload import PREFIX
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 

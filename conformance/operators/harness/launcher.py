@@ -28,7 +28,7 @@ from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.rollout import read_rollout
 from kubeproof.conformance.operators.harness.stubs import Stubs
 from kubeproof.conformance.operators.harness.volumes import Volumes
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.impl.node.stand_in import StandIn

@@ -22,7 +22,7 @@ from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime, conn
 from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
 from kubeproof.conformance.operators.harness.routes import Target
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput
 
 START_S = 60

@@ -17,9 +17,9 @@ from kubeproof.conformance.record.etcd.record import FAULTS, Plan, record_answer
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
 from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, read_etcd_version
 from kubeproof.conformance.record.etcd.shared import record_endpoint
-from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.names import join_names
 
 FAULT_NOUNS = {"crash": "kill", "stop": "shutdown", "pause": "pause", "move_leader": "leadership transfer", "panic": "panic"}

@@ -78,12 +78,8 @@ def _inject(load: Load, fault: Fault, recovery_s: float) -> tuple[list[str], Rec
     usual = members.take_symptoms()
     term = _read_term(members.list_up())
     load.log.write("fault", fault.name)
-    with run_fault_command(fault.name, fault.command, recovery_s) as shell:
-        try:
-            load.wait(lambda: shell.poll() is not None)
-        except BaseException:
-            load.stop()
-            raise
+    with run_fault_command(fault.name, fault.command, recovery_s, stop_load=load.stop) as shell:
+        load.wait(lambda: shell.poll() is not None)
     load.sleep(CALM_S)
     recovery = load.recover(recovery_s)
     effects = _describe([symptom for symptom in members.take_symptoms() if symptom not in usual], members.all)

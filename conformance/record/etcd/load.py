@@ -23,7 +23,7 @@ from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.members import Members
 from kubeproof.conformance.record.etcd.watcher import RETRY_S, Watcher
 from kubeproof.conformance.record.etcd.workload import Requests, Workload
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 
 CLIENT_TIMEOUT_S = 2.0
 """How long a client waits for a response."""

@@ -25,8 +25,8 @@ from pathlib import Path
 import urllib3
 
 from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
-from kubeproof.conformance.record.interruption import defer_signals
 from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0

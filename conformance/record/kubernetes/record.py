@@ -23,7 +23,6 @@ from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
-from kubeproof.conformance.record.interruption import defer_signals, interrupt_on_signals
 from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Found
 from kubeproof.conformance.record.kubernetes.inert import make_inert
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
@@ -41,6 +40,7 @@ from kubeproof.conformance.record.kubernetes.story import RequestScript, read_re
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
 from kubeproof.conformance.run.features import Consequence
 from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.interruption import defer_signals, interrupt_on_signals
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.progress import hide_progress, show_progress
 from kubeproof.conformance.run.releases import choose_release

@@ -22,11 +22,11 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
 from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, format_now, require_success
 from kubeproof.conformance.record.output import CannotBeWritten, open_output_option
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.output_kinds import WATCHES
 from kubeproof.conformance.run.replacing import Output, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput

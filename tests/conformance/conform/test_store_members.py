@@ -25,10 +25,10 @@ from kubeproof.conformance.conform.store.probe import COMPACTED, FUTURE
 from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, members, shared
 from kubeproof.conformance.record.etcd.client import UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.custom_faults import Fault
-from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.fault_commands import run_fault_command
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories import run

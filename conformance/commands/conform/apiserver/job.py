@@ -25,8 +25,8 @@ def make_jobs(options: ApiServerOptions, _execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.apiserver.hazards import HAZARDS
     from kubeproof.conformance.conform.apiserver.resources import read_object
     from kubeproof.conformance.conform.apiserver.result import KIND, check_api_servers
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
     from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
+    from kubeproof.conformance.run.interruption import interrupt_on_signals
 
     require_known("--forbid", options.forbid, HAZARDS)
     options.require_valid()

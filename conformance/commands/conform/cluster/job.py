@@ -9,9 +9,9 @@ from kubeproof.conformance.commands.accepted import add_acceptance
 from kubeproof.conformance.commands.conform.cluster.options import GENERATED, JOBS, ROUNDS, ClusterOptions
 from kubeproof.conformance.commands.execution import Execution, create_out_folder
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.record.interruption import interrupt_on_signals
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.run.extras import require_extra
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.releases import check_release

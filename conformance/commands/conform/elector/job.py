@@ -31,7 +31,7 @@ def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.elector.driver import Markers
     from kubeproof.conformance.conform.elector.process import EXISTING
     from kubeproof.conformance.conform.elector.result import KIND, check_elector
-    from kubeproof.conformance.record.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.interruption import interrupt_on_signals
     from kubeproof.conformance.systems.election.trace.events import SECONDS_MAX, Timers
     from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
 

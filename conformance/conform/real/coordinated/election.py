@@ -12,7 +12,7 @@ from kubeproof.conformance.conform.real.client import JSON, SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.control_plane import ControlPlane, Process
 from kubeproof.conformance.conform.real.coordinated.faults import CandidateProxy, FlakyWebhook
 from kubeproof.conformance.conform.real.waiting import wait_for
-from kubeproof.conformance.record.interruption import defer_signals
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.impl.client.coordination import LEASE_CANDIDATES

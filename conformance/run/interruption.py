@@ -1,6 +1,6 @@
-"""Signal handling that lets `kubeproof record` clean up when it is interrupted.
+"""Signal handling that lets a command clean up when it is interrupted.
 
-A recording starts processes and creates data that must not outlive it. By default, SIGTERM and SIGHUP end Python without
+A command starts processes and creates data that must not outlive it. By default, SIGTERM and SIGHUP end Python without
 running `finally` blocks, so one context manager turns them into KeyboardInterrupt. The other defers signals during critical
 sections, such as the cleanup itself.
 """
@@ -39,10 +39,9 @@ def defer_signals() -> Iterator[None]:
         yield
         return
     delayed: list[signal.Signals] = []
-    previous_handlers = {number: signal.getsignal(number) for number in _TERMINATION_SIGNALS}
-    for number, handler in previous_handlers.items():
-        if callable(handler):
-            signal.signal(number, lambda received, _: delayed.append(signal.Signals(received)))
+    previous_handlers = {number: handler for number in _TERMINATION_SIGNALS if callable(handler := signal.getsignal(number))}
+    for number in previous_handlers:
+        signal.signal(number, lambda received, _: delayed.append(signal.Signals(received)))
     try:
         yield
     finally:

@@ -1,0 +1,78 @@
+"""Signals end a command, but not while it starts a process or cleans up."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+
+import pytest
+
+from kubeproof.conformance.run.children import start_command
+from kubeproof.conformance.run.fault_commands import run_fault_command
+from kubeproof.conformance.run.interruption import defer_signals, interrupt_on_signals
+
+SIGNALS = pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+
+
+@SIGNALS
+def test_a_signal_ends_a_block(number: signal.Signals) -> None:
+    before = signal.getsignal(number)
+    with pytest.raises(KeyboardInterrupt), interrupt_on_signals():
+        signal.raise_signal(number)
+    assert signal.getsignal(number) is before
+
+
+@SIGNALS
+def test_an_uninterrupted_block_comes_to_its_end(number: signal.Signals) -> None:
+    done = []
+
+    def clean_up() -> None:
+        with defer_signals():
+            signal.raise_signal(number)
+            signal.raise_signal(number)
+            done.append("the block")
+        done.append("what follows")
+
+    with pytest.raises(KeyboardInterrupt), interrupt_on_signals():
+        clean_up()
+    assert done == ["the block"]
+
+
+def test_a_signal_that_the_caller_ignores_stays_ignored() -> None:
+    """Whoever starts a recording with nohup closes the terminal."""
+    before = signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    try:
+        with interrupt_on_signals(), defer_signals():
+            signal.raise_signal(signal.SIGHUP)
+    finally:
+        signal.signal(signal.SIGHUP, before)
+
+
+@pytest.fixture(params=[1, 2], ids=["command", "watchdog"])
+def started(request, monkeypatch):
+    """Raise SIGINT when a command or its watchdog runs, but Popen has not returned. Return all processes."""
+    processes = []
+
+    class Interrupted(subprocess.Popen):
+        def __init__(self, *arguments, **options):
+            super().__init__(*arguments, **options)
+            processes.append(self)
+            if len(processes) == request.param:
+                signal.raise_signal(signal.SIGINT)
+
+    monkeypatch.setattr(subprocess, "Popen", Interrupted)
+    return processes
+
+
+def test_a_command_that_is_interrupted_as_it_starts_is_killed(started):
+    with pytest.raises(KeyboardInterrupt), start_command(["sleep", "60"]):
+        pytest.fail("the block has begun")
+    assert [process.wait(30) for process in started] == [-signal.SIGKILL] * 2
+
+
+def test_a_fault_that_is_interrupted_as_it_starts_ends_after_the_load_has_stopped(started, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    fault = run_fault_command("outage", "until [ -e stopped ]; do sleep 0.01; done", 30, stop_load=(tmp_path / "stopped").touch)
+    with pytest.raises(KeyboardInterrupt), fault:
+        pytest.fail("the block has begun")
+    assert [process.returncode for process in started] == [0, -signal.SIGKILL]
