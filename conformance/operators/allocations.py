@@ -7,7 +7,8 @@ duplicate, a lost value, a copy that disagrees, and a later change of an assignm
 An operator that mixes up two objects also exchanges their values, and these may be computed from a size or a name in any way.
 So the first test with an exchange fails, and a control run takes the plan without one of the objects. A field counts as
 allocated only if another object then gets a value that it does not get otherwise. No such run can tell the children of one
-object apart, so an exchange among these remains a difference.
+object apart: an operator that mixes up their settings sends the same writes as an allocator that serves them in another order.
+So an exchange among these remains a difference, even in an allocated field, and its finding says how to accept it.
 
 Nor have objects merely been served in another order if:
 
@@ -31,6 +32,10 @@ from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, Fie
 
 CONSTANT = re.compile(r"[A-Z][A-Za-z]+|true|false|")
 NAME = ("metadata", "name")
+ADVICE_ON_CHILDREN = (
+    "children of one object have exchanged their values: if each must get a certain one, correct the operator; if any order is "
+    "right, accept this effect, which allows any values in these fields, and require distinct ones under `invariants` in the plan"
+)
 
 
 class Cell(NamedTuple):
@@ -53,6 +58,9 @@ def permute(
     differences = reference.expected[step].find_differences(state)
     table = _Table(steps)
     for column, moved in table.group(differences).items():
+        # After a permutation, even the children of one object may get the freed values in another order.
+        if column not in reference.permuted and table.is_among_children(reference.expected[step], moved):
+            continue
         exchange = table.find_exchange(reference, step, column, moved) if column in reference.allocated else {}
         if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
             columns = reference.permuted.get(column) or frozenset(table.find_copies(reference, step, exchange, differences))
@@ -63,13 +71,32 @@ def permute(
     return reference
 
 
+def may_be_order_of_children(
+    reference: Reference,
+    steps: Sequence[Step],
+    step: int,
+    differences: Sequence[Difference],
+    seen: State,
+    writes: Sequence[RecordedWrite],
+) -> bool:
+    """Whether the differences may stem from an allocator that has served the children of one object in another order."""
+    table = _Table(steps)
+    for column, moved in table.group(differences).items():
+        if table.is_among_children(reference.expected[step], moved):
+            exchange = table.find_exchange(reference, step, column, moved)
+            if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
+                return True
+    return False
+
+
 def list_omissions(reference: Reference, steps: Sequence[Step], step: int, differences: Sequence[Difference]) -> list[str]:
     """Return the names of the plan's objects without which a control run may show that exchanged values are allocated."""
     table = _Table(steps)
     sources: set[str] = set()
     for column, moved in table.group(differences).items():
         if column not in reference.allocated and table.find_exchange(reference, step, column, moved):
-            sources.update(*(table.find_sources(reference.expected[step], *difference[:2]) for difference in moved))
+            for difference in moved:
+                sources |= table.find_sources(reference.expected[step], difference) or table.names
     # Nothing comes after the last one, to take its value.
     return [*dict.fromkeys(earlier.target[2] for earlier in steps[:step] if earlier.target[2] in sources)][:-1]
 
@@ -148,11 +175,11 @@ class _Table:
     """Arranges the expected values in columns."""
 
     def __init__(self, steps: Sequence[Step]) -> None:
-        self._names = {step.target[2] for step in steps} - {""}
+        self.names = {step.target[2] for step in steps} - {""}
 
     def name_column(self, name: str, path: Path) -> Column:
         """Return the column of a field. The entries of a map that is keyed by the plan's objects share one."""
-        return name.partition(" ")[0], tuple("*" if key.strip("[]") in self._names else key for key in path)
+        return name.partition(" ")[0], tuple("*" if key.strip("[]") in self.names else key for key in path)
 
     def group(self, differences: Iterable[Difference]) -> dict[Column, list[Difference]]:
         """Return the differences that may be in allocated values. A text that contains such a value comes after that."""
@@ -167,7 +194,7 @@ class _Table:
         for name, shape in expected.shapes.items():
             for fields in shape.objects:
                 cells = [Cell(name, path, str(value)) for path, value in fields.items()]
-                if not any(_mentions(name.rpartition("/")[2], given) for given in self._names):
+                if not any(_mentions(name.rpartition("/")[2], given) for given in self.names):
                     cells.append(Cell(name, NAME, name))
                 for cell in cells:
                     found.setdefault(self.name_column(name, cell.path), []).append(cell)
@@ -210,12 +237,23 @@ class _Table:
         # A map from the values to their holders.
         yield from (self.name_column(name, path[:-1]) for name, path in differing if path and path[-1] in exchange)
 
-    def find_sources(self, expected: Expected, name: str, field: Path) -> set[str]:
-        """Return the names of the plan's objects to which a field belongs, or all of them if nothing shows that."""
-        paths = [path for fields in expected.shapes[name].objects for path in fields]
+    def find_sources(self, expected: Expected, difference: Difference) -> frozenset[str]:
+        """Return the names of the plan's objects to which a field belongs, as far as its place and its owners show that."""
+        paths = [path for fields in expected.shapes[difference.object].objects for path in fields]
         owners = [path[2] for path in paths if path[:2] == ("metadata", "ownerReferences")]
-        place = " ".join([name, *field, *owners])
-        return {given for given in self._names if _mentions(place, given)} or self._names
+        place = " ".join([difference.object, *difference.path, *owners])
+        return frozenset(given for given in self.names if _mentions(place, given))
+
+    def is_among_children(self, expected: Expected, moved: Sequence[Difference]) -> bool:
+        """Whether one of the plan's objects has its usual values of a column, but in other children."""
+        families: dict[frozenset[str], list[Difference]] = {}
+        for difference in moved:
+            if sources := self.find_sources(expected, difference):
+                families.setdefault(sources, []).append(difference)
+        return any(
+            Counter(child.expected for child in children) == Counter(child.got for child in children)
+            for children in families.values()
+        )
 
 
 class _Exchange(NamedTuple):

@@ -32,7 +32,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators import properties
-from kubeproof.conformance.operators.allocations import permute
+from kubeproof.conformance.operators.allocations import ADVICE_ON_CHILDREN, may_be_order_of_children, permute
 from kubeproof.conformance.operators.churn import find_churn
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, make_effect, read_signature
 from kubeproof.conformance.operators.harness.faults import describe
@@ -105,7 +105,7 @@ class Oracles(NamedTuple):
             if state is not None and not (detour and detour.step == step):
                 oracles = oracles.follow_allocations(step, state, seen, record.writes)
                 wrong, harmless = oracles.check_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
-                findings += [blame_successor(finding, record) for finding in wrong]
+                findings += [oracles._explain_state(finding, step, seen, record) for finding in wrong]
                 notes += harmless
                 seen = state
         notes += [
@@ -138,6 +138,12 @@ class Oracles(NamedTuple):
     def follow_allocations(self, step: int, state: State, seen: State, writes: Sequence[RecordedWrite]) -> Oracles:
         """Return the oracles for the rest of a test that may have allocated values in another order (allocations.py)."""
         return self._replace(reference=permute(self.reference, self.steps, step, state, seen, writes))
+
+    def _explain_state(self, finding: Effect, step: int, seen: State, record: Record) -> Effect:
+        """Add what to do to the finding of a wrong state, if the test suggests a cause."""
+        if may_be_order_of_children(self.reference, self.steps, step, list_differences(finding), seen, record.writes):
+            return finding._replace(advice=ADVICE_ON_CHILDREN)
+        return blame_successor(finding, record)
 
     def check_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]

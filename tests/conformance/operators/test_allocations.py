@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from kubeproof.conformance.operators.allocations import find_allocated, list_omissions
+from kubeproof.conformance.operators.allocations import ADVICE_ON_CHILDREN, find_allocated, list_omissions
 from kubeproof.conformance.operators.effects import list_differences
 from kubeproof.conformance.operators.harness.inputs import Fault, Step
 from kubeproof.conformance.operators.harness.record import Key
@@ -41,6 +41,12 @@ def with_reservation(it, name, value):
     it.put("ConfigMap", f"slot-{value}", owned_by(in_status(it, name, value)))
 
 
+def in_children(it, name, ports):
+    owner = owned_by(it.put("Tenant", name))
+    for child, port in zip(("http", "metrics"), ports, strict=True):
+        it.put("ConfigMap", f"{name}-{child}", owner, data={"port": port})
+
+
 def with_table(entry):
     def assign(it, name, value):
         in_status(it, name, value)
@@ -67,7 +73,7 @@ def record(assign, steps, seed, *faults):
     return it.record(*faults)
 
 
-def check(usual, tested, assign=in_status, sizes=(1, 1), others=(), alone=None):
+def run_oracles(usual, tested, assign=in_status, sizes=(1, 1), others=(), alone=None):
     """Without red, blue gets the value `alone`. By default that is the one of red, as from an allocator."""
     steps = [
         Step("create", {"kind": "Tenant", "metadata": {"name": name}, "spec": {"size": size}})
@@ -78,7 +84,11 @@ def check(usual, tested, assign=in_status, sizes=(1, 1), others=(), alone=None):
     first = next(value for assignments in usual for _, value in assignments)
     control = record(assign, [[], [("blue", alone or first)]], 8)
     oracles = Oracles(steps, reference._replace(allocated=frozenset(find_allocated(reference, steps, control))))
-    findings, notes = oracles.check(record(assign, tested, 9, Fault("down", 1, span=2)), {})
+    return oracles.check(record(assign, tested, 9, Fault("down", 1, span=2)), {})
+
+
+def check(*arguments, **options):
+    findings, notes = run_oracles(*arguments, **options)
     return [finding.message for finding in findings], notes
 
 
@@ -165,6 +175,27 @@ def test_values_that_are_not_allocated_must_not_be_mixed_up(red, blue, alone):
     usual = [[("red", red)], [("blue", blue)]]
     [finding], notes = check(usual, [[], [("blue", red), ("red", blue)]], sizes=(1, 2), alone=alone)
     assert (f"Tenant red is {blue}, not {red}" in finding, notes) == (True, [])
+
+
+PAIRS = [[("red", (80, 81))], [("blue", (82, 83))]]
+
+
+@pytest.mark.parametrize(("red", "blue"), [((82, 83), (80, 81)), ((80, 82), (81, 83)), ((81, 82), (80, 83))])
+def test_children_of_several_objects_may_be_served_in_another_order(red, blue):
+    findings, notes = check(PAIRS, [[], [("red", red), ("blue", blue)]], in_children)
+    assert (findings, len(notes)) == ([], 1)
+
+
+@pytest.mark.parametrize("alone", [(80, 81), (82, 83)], ids=["allocated", "fixed"])
+@pytest.mark.parametrize(
+    ("ports", "advice"),
+    [([(81, 80)], ADVICE_ON_CHILDREN), ([(80, 80)], ""), ([(81, 84)], ""), ([(80, 81), (81, 80)], "")],
+    ids=["order", "duplicate", "lost", "changed"],
+)
+def test_an_exchange_among_the_children_of_one_object_fails_with_advice(ports, advice, alone):
+    tested = [[], [*(("red", pair) for pair in ports), ("blue", (82, 83))]]
+    [finding], notes = run_oracles(PAIRS, tested, in_children, alone=alone)
+    assert (finding.advice, notes) == (advice, [])
 
 
 def test_allocated_values_may_equal_those_of_the_plan():
