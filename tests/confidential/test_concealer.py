@@ -13,6 +13,7 @@ from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.etcd.histories.operations import Value
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import find_field_differences
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import quote_error
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.sentences import describe_object_change
 from tests.confidential.markers import FIELDS, PREFIX, Markers, encode, find_markers, put
@@ -35,15 +36,36 @@ def test_the_token_of_k3s_is_hidden():
     assert conceal(f"cannot join with K10{'0' * 64}::server:planted") == f"cannot join with K10{'0' * 64}::<hidden 1>"
 
 
-@pytest.mark.parametrize("value", ["planted", r"planted\n", r"plan\"ted"])
-@pytest.mark.parametrize("flag", ["--agent-token", "-t, --token"])
-def test_the_rejected_value_of_a_flag_is_hidden_if_it_is_a_credential(value, flag):
-    error = f'invalid argument "{value}" for "{flag}" flag: parsing "{value}": invalid syntax'
-    assert conceal(f"{error}\nnext") == "invalid argument <hidden 1>\nnext"
+@pytest.mark.parametrize(
+    "value",
+    ["planted", "planted\nplanted", 'plan"ted', "planted data: [", "planted" * 600],
+    ids=["word", "lines", "quote", "field", "long"],
+)
+@pytest.mark.parametrize(
+    "error",
+    [
+        'invalid argument {} for "--agent-token" flag',
+        'invalid argument {} for "-t, --token" flag',
+        r"invalid argument {} for \"--token\" flag",
+        "invalid value {} for flag -auth-token",
+    ],
+)
+def test_a_rejected_credential_is_hidden_and_its_flag_is_named(value, error):
+    hidden = error.format("<hidden 1>")
+    assert conceal(f"{error.format(json.dumps(value))}: cannot parse {value}") == hidden
+    assert conceal(hidden) == hidden
 
 
-def test_the_rejected_value_of_another_flag_stays():
-    error = 'invalid argument "missing" for "--token-auth-file" flag'
+@pytest.mark.parametrize("value", ["planted x=1", 'a" for "--planted-token" flag'], ids=["cut at a field", "like a flag"])
+def test_a_rejected_value_is_hidden_if_its_flag_is_uncertain(value):
+    line = f'Error: invalid argument "{value}" for "--token" flag: invalid syntax'
+    assert quote_error(line, len("Error")) == "invalid argument <hidden 1>"
+
+
+@pytest.mark.parametrize(
+    "error", ['invalid argument "missing" for "--token-auth-file" flag', 'invalid value "missing" for flag -token-file: no file']
+)
+def test_the_rejected_value_of_another_flag_stays(error):
     assert conceal(error) == error
 
 

@@ -29,8 +29,6 @@ _FORMS = (
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
     rf"""{_NAME}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{_NAME}=([^\s"'\\&]++)""",
-    # pflag's error for a credential. The cause at its end may repeat the value, so the rest of the line is hidden.
-    rf"""invalid argument (?=[^\n]{{0,4000}}?" for \\*+"(?:-\w, )?--[\w.-]{{0,60}}{_NAME}\\*+")([^\n]++)""",
     rf"(?m:^) *+[\w.-]{{0,60}}{_NAME} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
 CREDENTIAL = "|".join(_FORMS)
@@ -43,16 +41,36 @@ PRINTED_FIELD = re.compile(
     r"""|(?m:^)[-+]?[^\S\n]*+(?:"?Value"?: |(?:env|data|stringData):\n)|\n@@ -"""
 )
 """The start of a confidential field in JSON, YAML or Go's notation, or of the diff with which an update of a pod is rejected."""
+_REJECTED_VALUE = re.compile(r'invalid (?:argument|value) (?=\\*+")')
+"""The start of the error with which pflag or Go's package flag rejects a value. The flag and a cause follow the value."""
+_FLAG_OF_CREDENTIAL = re.compile(
+    rf'"( for (?:\\*+"(?:-\w, )?--[\w.-]{{0,60}}{_NAME}\\*+"(?: flag)?|flag -[\w.-]{{0,60}}{_NAME}(?![\w.-])))'
+)
 
 
 def replace_credentials(text: str, replace: Callable[[str], str]) -> str:
-    """Return a text with each credential replaced, and all that follows the start of a printed confidential field."""
+    """Return a text with each credential replaced, and all that follows the start of one whose end cannot be found."""
     if not MAY_HAVE_CREDENTIAL.search(text):
         return text
-    # The end of the field cannot be found, since Go prints strings without quotes.
+    end, flag = _find_hidden_rest(text)
+    return re.sub(CREDENTIAL, partial(_replace_group, replace), text[:end]) + (text[end:] and replace(text[end:])) + flag
+
+
+def _find_hidden_rest(text: str) -> tuple[int, str]:
+    """Return from where all of a text is hidden, and the words in that part which name a rejected flag, if any.
+
+    Go prints the strings of a field without quotes, and the cause of a flag's error may repeat the value in any form.
+    """
     field = PRINTED_FIELD.search(text)
     end = field.end() if field else len(text)
-    return re.sub(CREDENTIAL, partial(_replace_group, replace), text[:end]) + (text[end:] and replace(text[end:]))
+    if rejected := _REJECTED_VALUE.search(text, 0, end):
+        flags = _FLAG_OF_CREDENTIAL.findall(text, rejected.end())
+        if len(flags) == 1:
+            return rejected.end(), flags[0]
+        # Of several flags, one may be a part of the value. Without a closing quote, the flag has been cut off.
+        if flags or text.count('"', rejected.end()) == 1:
+            return rejected.end(), ""
+    return end, ""
 
 
 def replace_unmistakable(text: str, replace: Callable[[str], str]) -> str:
