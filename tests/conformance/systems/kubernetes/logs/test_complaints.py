@@ -118,11 +118,16 @@ def test_an_outage_opens_with_the_error_of_its_crash(tmp_path):
         ("apiserver", "failed to load the key: odd", Verdict.UNKNOWN),
         ("x", "Error: open /etc/kubernetes/pki/odd.key: no such file or directory", Verdict.UNKNOWN),
         ("x", "Error: odd: listen tcp 0.0.0.0:6443: bind: address already in use", Verdict.UNKNOWN),
-        ("shop", "Error: listen tcp 0.0.0.0:8080: bind: address already in use", Verdict.HOLDS),
-        ("facade", "Error: out of stock", Verdict.HOLDS),
+        ("shop", "Error: the key is odd", Verdict.UNKNOWN),
+        ("shop", "failed to load the key: odd", Verdict.UNKNOWN),
+        ("shop", "Error: out of stock" + "\nsold one" * 10, Verdict.HOLDS),
+        ("pods/web_shop-1_0a1b/shop/0", "Error: out of stock", Verdict.HOLDS),
+        (f"shop-1_web_shop-{'a1' * 32}", "Error: out of stock", Verdict.HOLDS),
+        ("pods/logs/web/shop-1/shop", "Error: out of stock", Verdict.HOLDS),
     ],
 )
 def test_a_failed_start_does_not_pass_for_lack_of_a_name(tmp_path, name, text, verdict, has_time):
+    (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
     (tmp_path / f"{name}.log").write_text(stamp(60, text) if has_time else f"{text}\n")
     result = saved(tmp_path, three(), klog)
     assert result.verdict is verdict

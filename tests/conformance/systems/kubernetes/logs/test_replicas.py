@@ -242,7 +242,7 @@ def test_a_usage_tells_whose_start_has_failed(tmp_path, error, has_time):
 
 
 def test_the_error_of_an_unknown_program_is_named_and_is_no_alarm(tmp_path):
-    (tmp_path / "x.log").write_text(stamp(60, "Error: cannot reach https://admin:hunter2@db"))
+    (tmp_path / "x.log").write_text("[pod/shop-1/shop] " + stamp(60, "Error: cannot reach https://admin:hunter2@db"))
     screen = read_screen(saved(tmp_path, three(), klog))
     assert screen.startswith("HOLDS")
     assert 'x.log:1: an unknown program prints "Error: cannot reach' in screen
@@ -292,7 +292,7 @@ def test_a_failed_start_is_no_part_of_the_shutdown_before_it(tmp_path):
 @pytest.mark.parametrize(
     ("name", "text"),
     [
-        ("shop", stamp(60, "Error: out of stock")),
+        ("shop", "[pod/shop-1/shop] " + stamp(60, "Error: out of stock")),
         ("kube-apiserver-cert-syncer", stamp(60, "Waiting for the certificates")),
         (f"kube-apiserver-cp-1_kube-system_setup-{'a' * 64}", stamp(60, "Fixing the permissions")),
         ("etcd", "Error: context deadline exceeded\n"),

@@ -28,7 +28,12 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
     MessageMatch,
     Pattern,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import has_vague_name, is_anonymous, name_log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import (
+    has_vague_name,
+    is_anonymous,
+    is_named_by_tool,
+    name_log,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import compare_names, find_exit
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import OF_KUBERNETES, find_roles
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
@@ -62,6 +67,8 @@ class LastWords(NamedTuple):
     text: str
     time: Time | None
     pid: str
+    is_in_short_file: bool
+    """Whether its file has only a few lines, so that nothing shows a process that runs on."""
 
     @property
     def is_certain(self) -> bool:
@@ -74,6 +81,7 @@ class LastWords(NamedTuple):
         if self.line > FIRST_LINES or not self.is_unattributed:
             return False
         is_suspect = is_anonymous(self.log) or has_vague_name(self.log) or bool(_OF_CONTROL_PLANES.search(self.text))
+        is_suspect |= self.is_in_short_file and not is_named_by_tool(self.log)
         if _PRINTED.match(self.text):
             return is_suspect or bool(_OF_FLAGS.search(self.text))
         return is_suspect and bool(OF_FAILURE.search(self.text) or classify_error(self.text))

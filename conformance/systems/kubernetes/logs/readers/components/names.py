@@ -26,6 +26,11 @@ _VAGUE = re.compile(
 )
 _POD = re.compile(r"[a-z0-9-]{1,63}_([a-z0-9.-]{1,253})_[0-9a-f-]{1,36}")
 """A folder of /var/log/pods: the namespace, the name and the uid."""
+_OF_A_POD = re.compile(
+    rf"(?:^|/)(?:{_POD.pattern}/[^/]+/[^/]+|[^/_]+_[^/_]+_[^/_]+-[0-9a-f]{{64}}\.log[^/]*"
+    r"|namespaces/[^/]+/pods/.+|(?:podlogs|pods/logs)/[^/]+/[^/]+/.+)$"
+)
+"""The paths in /var/log/pods and /var/log/containers, and in the bundles of must-gather, sonobuoy and Troubleshoot."""
 
 
 def name_logs(logs: Sequence[Log]) -> None:
@@ -55,6 +60,11 @@ def is_anonymous(log: Log) -> bool:
 def has_vague_name(log: Log) -> bool:
     """Whether a log is named only after a machine, or by a short form that may mean a component."""
     return _VAGUE.fullmatch(name_log(log)) is not None
+
+
+def is_named_by_tool(log: Log) -> bool:
+    """Whether a log has the name of its pod or program. A person may give a file any name."""
+    return bool(log.origin.name or log.origin.file or _OF_A_POD.search(log.path))
 
 
 def are_successive(logs: Sequence[Log]) -> bool:

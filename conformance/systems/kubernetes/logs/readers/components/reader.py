@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors imp
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
+    FIRST_LINES,
     LONGEST_USAGE,
     LastWords,
     UndatedCrash,
@@ -95,6 +96,7 @@ class _File:
     is_by_hand: bool = False
     has_headings: bool = False
     has_exit: bool = False
+    is_short: bool = False
     dated: Time | None = None
     dated_line: int = 0
 
@@ -133,9 +135,9 @@ class ComponentLogs:
 
     def read(self, path: str, blocks: Iterable[bytes]) -> None:
         """Read a file, whose blocks end with a line."""
-        self._files[path] = _File()
         rest = iter(blocks)
         start = [*islice(rest, 2)]
+        self._files[path] = _File(is_short=sum(block.count(b"\n") for block in start) <= FIRST_LINES)
         self._take(path, find_records(chain(start, rest)))
         if sum(map(len, start)) < LONGEST_USAGE:
             self._read_failed_start(path, b"".join(start))
@@ -207,7 +209,9 @@ class ComponentLogs:
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
         if found and (text := quote_printed(found)):
-            self._keep_last_words(LastWords(self._open_log(path, origin), line, text, time, origin.pid))
+            self._keep_last_words(
+                LastWords(self._open_log(path, origin), line, text, time, origin.pid, self._files[path].is_short)
+            )
             if found.pattern.kind is Kind.PRINTS:
                 return
         if found and found.pattern.kind in FAILURES:
@@ -261,7 +265,7 @@ class ComponentLogs:
         exits += [words for words in self._last_words.values() if words not in exits and words.is_unnamed_start]
         self.unattributed = list_unattributed(words for words in self._last_words.values() if words not in exits)
         for words in exits:
-            log, line, text, time, pid = words
+            log, line, text, time, pid, _ = words
             self.paths.add(log.path)
             logged = next((entry for entry in reversed(log.entries) if entry.line < line and pid in ("", entry.pid)), None)
             hint = FATAL if logged else FAILS_TO_START
