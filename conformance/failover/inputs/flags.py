@@ -124,7 +124,8 @@ def split_gates(text: str) -> tuple[bool, str]:
 
 def explain_unmodelled(component: str, name: str, source: Source, version: Version) -> str:
     """Name a flag that is a gap. Its value may be a secret."""
-    setting = f"the setting {name}" if component == KUBELET else f"the flag --{name}"
+    is_field = component == KUBELET or (component == SCHEDULER and name in ("profiles", "extenders"))
+    setting = f"the setting {name}" if is_field else f"the flag --{name}"
     _, modelled = read_timers(component, {}, version)
     similar = get_close_matches(name, modelled, n=1, cutoff=0.85)
     hint = f" (did you mean {similar[0]}?)" if similar else HINTS.get(name, "")

@@ -117,11 +117,14 @@ def _require_one_cluster(plane: Sequence[File]) -> None:
         first = identities[folder, aspect, values]
         second = identities[other_folder, other_aspect, other_values]
         is_different = aspect == other_aspect and values.isdisjoint(other_values)
+        if not first.facts.identities.isdisjoint(second.facts.identities):
+            continue  # The machines of one Talos cluster may each have their own endpoint.
         if is_different and folder != other_folder and first.text.folder == second.text.folder:
             choices |= {_find_branch(first, second): first.text.folder, _find_branch(second, first): first.text.folder}
     if choices:
         innermost = [path for path in choices if not any(other.startswith(f"{path}/") for other in choices)]
-        problem = f"expected one control plane, but {_name_some(sorted(innermost))} have different ones: give one of these"
+        advice = "give one of these, or each of them if they belong to one cluster"
+        problem = f"expected one control plane, but {_name_some(sorted(innermost))} have different ones: {advice}"
         raise InvalidInput(next(iter(choices.values())), None, problem)
 
 
@@ -176,6 +179,7 @@ def _merge_webhooks(manifests: Sequence[Manifest]) -> list[Manifest]:
 def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], limits: Limits) -> list[str]:
     """Note each file that may change a setting, and return the others."""
     scripts = []
+    searched = [file.text.file for file in files if file.text.content and not (file.text.is_template or file.facts.recognised)]
     for file in files:
         if file.is_ordinary:
             continue
@@ -183,7 +187,7 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
         text = file.text
         is_values = bool(VALUES.search(text.file)) and not OBJECT.search(text.content)
         is_application = file.role is Role.MANIFESTS or is_values
-        if suspicion := Script(text, read, is_application=is_application).read(facts):
+        if suspicion := Script(text, read, searched, is_application=is_application).read(facts):
             source, reason = suspicion
             facts.add_gap(os.path.basename(text.file), f"the line at {source}, which {reason}", source)
             facts.recognised.append(source)

@@ -38,9 +38,11 @@ from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.procedures import read_procedure
 from kubeproof.conformance.failover.inputs.readers import clients
 from kubeproof.conformance.failover.inputs.readers.facts import (
+    ENCRYPTED,
     ENDPOINT_TIMERS,
     LABELS,
     MACHINE_ZONES,
+    MALFORMED,
     OF_PLACEMENT,
     TRACK_SCRIPT,
     Facts,
@@ -140,6 +142,8 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
         texts = _drop_repeated(texts, written.within)
         facts = read_files(texts, limits, has_description=description is not None)
+        if MALFORMED in given.ignore:  # Stored descriptions ignore encrypted values under that name.
+            facts.gaps.pop(ENCRYPTED, None)
         return Files(written, given, facts, [written.within, *texts, *facts.included])
     except InvalidKey as error:
         raise written.origin.make_error(error.describe(), *error.keys) from None

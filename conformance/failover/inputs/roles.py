@@ -10,7 +10,7 @@ from typing import NamedTuple
 from kubeproof.conformance.failover.inputs.discovery import parse_documents, read_alone
 from kubeproof.conformance.failover.inputs.flags import is_decisive
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_ip, is_name
-from kubeproof.conformance.failover.inputs.readers.facts import Facts, Value
+from kubeproof.conformance.failover.inputs.readers.facts import ENCRYPTED, Facts, Value
 from kubeproof.conformance.failover.inputs.readers.texts import InvalidSetting, Text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -108,7 +108,7 @@ def drop_unused_patches(files: list[File]) -> list[File]:
     listed = {os.path.realpath(patch.path) for file in owners for patch in file.facts.patches}
 
     def is_unused(file: File) -> bool:
-        is_patch = _is_talos(file) and not (file.facts.counts or file.facts.configured)
+        is_patch = _is_talos(file) and not (file.facts.counts or file.facts.configured or ENCRYPTED in file.facts.gaps)
         return is_patch and os.path.realpath(file.text.file) not in listed
 
     return [

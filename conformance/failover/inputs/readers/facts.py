@@ -24,6 +24,8 @@ TRACK_SCRIPT = "track-script"
 """The name of the gaps that matter only if a process fails on a machine that stays up."""
 MALFORMED = "malformed"
 """The name of the gaps for values of a wrong shape, unknown keywords and lost braces."""
+ENCRYPTED = "encrypted"
+"""The name of the gaps for what SOPS has encrypted."""
 TAINTS = "taints"
 LABELS = "labels"
 OF_PLACEMENT = (TAINTS, LABELS)
@@ -186,6 +188,8 @@ class Facts:
     """A file of k3s that names no datastore, and so allows only one server."""
     founder: str | None = None
     """The named server of k3s that starts a new cluster."""
+    identities: set[str] = field(default_factory=set, repr=False)
+    """The id and the certificate authority of a Talos cluster, which all of its machines share. They are never printed."""
     flag_sets: list[FlagSet] = field(default_factory=list)
     api_addresses: list[Setting] = field(default_factory=list)
     """The hosts that clients are told to use. An empty one is the first control-plane node."""

@@ -81,6 +81,9 @@ def read(facts: Facts, document: Field) -> bool:
         case "KubeSchedulerConfiguration":
             shapes.check(facts, document, SCHEDULER_SHAPE)
             read_scheduler(facts, document)
+        case "UpgradeConfiguration":
+            # Its other keys are timeouts and checks of the tool.
+            return not any(document.get(step, key) for step in ("apply", "node") for key in ("patches", "skipPhases"))
         case _:
             return False
     return True

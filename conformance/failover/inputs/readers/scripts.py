@@ -132,10 +132,15 @@ def _list_defaults(texts: tuple[Text, ...]) -> list[tuple[str, str]]:
 
 
 class Script:
-    """A file that no reader takes. `read` has those that one took. `is_application` says that it has manifests or Helm values."""
+    """A file that no reader takes.
 
-    def __init__(self, text: Text, read: Sequence[Text], *, is_application: bool) -> None:
+    `read` has those that one took. `searched` has the paths of the plain files that none recognises, each of which is a gap by
+    itself if it may have a setting. `is_application` says that this file has manifests or Helm values.
+    """
+
+    def __init__(self, text: Text, read: Sequence[Text], searched: Sequence[str], *, is_application: bool) -> None:
         self._read = tuple(read)
+        self._searched = searched
         self._text = text
         self._is_application = is_application
         # A continued line is joined with a carriage return, which no Text has, so that it still counts as a line.
@@ -159,6 +164,11 @@ class Script:
     def _was_read(self, path: str) -> bool:
         name = os.path.basename(path.strip("@\"'"))
         return any(name == os.path.basename(text.file).removesuffix(".j2") for text in self._read)
+
+    def _was_searched(self, path: str) -> bool:
+        """Whether a path leads from the folder of this file to another one."""
+        wanted = os.path.normpath(os.path.join(os.path.dirname(self._text.file), path.strip("@\"'")))
+        return wanted in map(os.path.normpath, self._searched)
 
     def _locate(self, found: re.Match[str]) -> Source:
         before = found.string[: found.start()]
@@ -200,7 +210,7 @@ class Script:
         if "talosctl" not in self._words:
             return
         for patch in TALOS_PATCH.finditer(self._code):
-            if not self._was_read(patch[1]):
+            if not (self._was_read(patch[1]) or self._was_searched(patch[1])):
                 yield Suspicion(self._locate(patch), "gives Talos a patch that is in no file that was read")
         for address in re.finditer(rf"gen config\s[^\n]{{0,400}}?https://{VALUE}", self._code):
             self._read_address(facts, address)

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import TypeAlias
 
-from kubeproof.conformance.failover.inputs.readers.facts import MALFORMED, Facts
+from kubeproof.conformance.failover.inputs.readers.facts import ENCRYPTED, MALFORMED, Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.run.invisible import NO_BREAK_SPACE
 from kubeproof.conformance.run.names import is_misspelling
@@ -57,6 +57,7 @@ POD_SPEC: Shape = {
     ],
 }
 """A static pod passes no API server, which would reject a wrong shape."""
+IS_ENCRYPTED = "which SOPS has encrypted (give the decrypted file)"
 _SWITCHES = ("true", "false")
 
 
@@ -89,8 +90,8 @@ def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name:
         place = f"{name} at {field.source}"
         if isinstance(field.value, str) and has_variable(field.value):
             yield "template", f"{place}, which is a variable (give the rendered file)"
-        elif field.text.startswith("ENC["):
-            yield MALFORMED, f"{place}, which SOPS has encrypted (give the decrypted file)"
+        elif field.is_encrypted:
+            yield ENCRYPTED, f"{place}, {IS_ENCRYPTED}"
         else:
             expected = " or ".join(map(_describe, alternatives))
             cause = f", with {NO_BREAK_SPACE}" if isinstance(field.value, str) and "\xa0" in field.value else ""

@@ -9,6 +9,7 @@ from kubeproof.conformance.failover.inputs.flags import LIVENESS
 from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
+    ENCRYPTED,
     Extent,
     Facts,
     Machine,
@@ -45,6 +46,8 @@ DECISIVE_PATH = re.compile(
     r"|(^|machine|cluster|type|features|network|kubelet|etcd|apiServer|controllerManager|nodeLabels)$"
 )
 """A patch that deletes such a part, or a whole document, could change a failover."""
+GENERATED = re.compile(r"(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9+/_-]{43,}={0,2}")
+"""At least 32 bytes in base64, as `talosctl gen secrets` writes them. Different clusters may share a placeholder."""
 _COMPONENT: dict[str, Shape] = {"image": SCALAR, "enabled": SWITCH, "env": ENTRIES, "extraArgs": ENTRIES}
 _SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
 _LINK: dict[str, Shape] = {"addresses": [SCALAR], "vip": {"ip": SCALAR}}
@@ -117,9 +120,13 @@ def read(facts: Facts, document: Field) -> bool:
 
 
 def _read_configuration(facts: Facts, document: Field) -> None:
-    shapes.check(facts, document, CONFIGURATION_SHAPE)
     own = document.get("machine")
     cluster = document.get("cluster")
+    if own.get("type").is_encrypted:  # Not even a worker can be told from a control-plane node.
+        facts.add_gap(ENCRYPTED, f"the configuration at {document.source}, {shapes.IS_ENCRYPTED}")
+        return
+    shapes.check(facts, document, CONFIGURATION_SHAPE)
+    facts.identities.update(filter(GENERATED.fullmatch, (cluster.get("id").text, cluster.get("ca", "crt").text)))
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))
     machine = Machine(own.get("network", "hostname").text, document.source, {KUBELET})
     _read_interfaces(facts, own.get("network", "interfaces"), machine)
@@ -144,7 +151,7 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     prism = own.get("features", "kubePrism", "enabled")
     if prism.text == "true":
         facts.keys["node-endpoint"] = KUBE_PRISM | {"kind": Value("local", prism.source)}
-    elif prism or is_whole:
+    elif prism.text == "false" or (is_whole and not prism):
         facts.keys["node-endpoint"] = Value(None, prism.source)
     for manifest in (*own.get("pods").list_items(), *cluster.get("inlineManifests").list_items()):
         if "kube-vip" in manifest.text:

@@ -144,6 +144,11 @@ class Field:
         return WITH_DEFAULT.sub(lambda found: found[1].strip("\"'"), format_flag(self.value))
 
     @property
+    def is_encrypted(self) -> bool:
+        """Whether SOPS has replaced its value."""
+        return self.text.startswith("ENC[")
+
+    @property
     def source(self) -> Source:
         """Where it is written."""
         line = self.origin.find_line(*self.keys)

@@ -27,6 +27,7 @@ nodes:
 """
 PATCHED = f'{TALCONFIG}patches: ["@./patches/etcd.yaml"]\n'
 SLOW_ETCD = "cluster: {etcd: {extraArgs: {election-timeout: 3000}}}"
+SOPS = "ENC[AES256_GCM,data:AA==]"
 WEB = json.dumps(make_workload())
 
 
@@ -225,8 +226,67 @@ def test_a_chart_that_makes_a_cluster_is_no_application(start, name):
 
 
 def test_an_encrypted_value_is_named_as_such():
-    [gap] = list_gaps(read({"talconfig.yaml": f"{TALCONFIG}allowSchedulingOnControlPlanes: ENC[AES256_GCM,data:AA==]"}))
+    spec = read({"talconfig.yaml": PATCHED, "patches/etcd.yaml": f"machine: {{features: {{kubePrism: {{enabled: '{SOPS}'}}}}}}"})
+    [gap] = list_gaps(spec)
     assert "which SOPS has encrypted" in gap
+    assert (spec.ignorable, spec.plane.node_endpoint.kind) == (("encrypted",), "local")
+
+
+@pytest.mark.parametrize("name", ["encrypted", "malformed"])
+def test_an_encrypted_machine_is_one_gap_and_changes_no_setting(name):
+    text = f"machine:\n  type: {SOPS}\n  features:\n    kubePrism:\n      enabled: {SOPS}\ncluster:\n  controlPlane: {{}}"
+    [gap] = list_gaps(read({"talconfig.yaml": TALCONFIG, "generated/w1.yaml": text}))
+    assert gap.startswith("the configuration at repo/generated/w1.yaml:1, which SOPS has encrypted")
+    spec = read({"plane.yaml": f"from: [.]\nignore: [{name}]"}, "repo/plane.yaml")
+    assert (list_gaps(spec), spec.plane.node_endpoint.kind) == ([], "local")
+
+
+@pytest.mark.parametrize(
+    ("path", "patch", "is_gap"),
+    [
+        ("patches/name.yaml", "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: m1", False),
+        ("patches/name.yaml", "{{ include }}", True),
+        ("elsewhere/name.yaml", "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: m1", True),
+    ],
+    ids=["without a setting", "template", "missing"],
+)
+def test_the_patch_that_a_script_gives_to_talos_is_looked_up(path, patch, is_gap):
+    script = "talosctl apply-config --config-patch @patches/name.yaml"
+    assert bool(list_gaps(read({"talconfig.yaml": TALCONFIG, "apply.sh": script, path: patch}))) == is_gap
+
+
+def make_talos_nodes(*ids):
+    return {
+        f"m{number}/machine.yaml": f"machine: {{type: controlplane, network: {{hostname: m{number}, "
+        f"interfaces: [{{addresses: [192.0.2.{number}/24]}}]}}}}\n"
+        f"cluster: {{id: '{id_}', controlPlane: {{endpoint: 'https://192.0.2.{number}:6443'}}}}"
+        for number, id_ in enumerate(ids, 1)
+    }
+
+
+def test_the_machines_of_one_talos_cluster_may_have_their_own_folders_and_endpoints():
+    plane = read(make_talos_nodes(*["aB" * 22] * 3)).plane
+    assert (plane.list_hosts(ETCD), plane.endpoint.kind) == (["m1", "m2", "m3"], "single")
+
+
+@pytest.mark.parametrize("ids", [("aB" * 22, "cD" * 22), ("", ""), ("REDACTED",) * 2, ("x" * 44,) * 2], ids=range(4))
+def test_only_a_real_id_joins_talos_machines_with_different_endpoints(ids):
+    with pytest.raises(InvalidInput, match="or each of them if they belong to one cluster"):
+        read(make_talos_nodes(*ids))
+    assert read({}, "repo/m1", "repo/m2").plane
+
+
+@pytest.mark.parametrize(
+    ("keys", "is_gap"), [("timeouts: {upgradeManifests: 9m}", False), ("node: {patches: {directory: a}}", True)]
+)
+def test_the_configuration_of_an_upgrade_matters_only_if_it_changes_the_components(keys, is_gap):
+    text = f"apiVersion: kubeadm.k8s.io/v1beta4\nkind: UpgradeConfiguration\n{keys}"
+    assert bool(list_gaps(read(BALANCER | {"upgrade.yaml": text}))) == is_gap
+
+
+def test_a_field_of_the_scheduler_is_not_called_a_flag():
+    text = "apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\nprofiles: [{schedulerName: a}]"
+    assert list_gaps(read(BALANCER | {"own.yaml": text})) == ["the setting profiles of kube-scheduler at repo/own.yaml:3"]
 
 
 def test_the_clients_of_one_cluster_may_have_different_addresses():
