@@ -410,7 +410,7 @@ class Checker:
                 reason = shortened(f"not modelled: {'; '.join(spec.unread_pods)}")
                 yield Objection(name, GapKind.UNREAD, [], "the time to replace pods is not known", reason)
             if name == PODS_REPLACED and spec.omitted:
-                yield Objection(name, GapKind.UNREAD, [], "some workloads are not timed", shortened("; ".join(spec.omitted)))
+                yield Objection(name, GapKind.UNREAD, [], "some workloads are not timed", shortened(name_some(spec.omitted)))
             elif not own and name != TWO_LEADERS:
                 advice = advise("name manifests in `workloads`", spec.lines.locate_key("require", name), is_tested=False)
                 reason = f"`require` has {name}, but no workload has pods"

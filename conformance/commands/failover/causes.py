@@ -248,6 +248,8 @@ def _list_last_resorts(cases: Sequence[_Case]) -> Iterator[Fix]:
     excess = cases[0].excess
     if not (excess.verdict is Verdict.VIOLATED or excess.hazard) or not excess.measures:
         return
+    if excess.verdict is not Verdict.VIOLATED and any(concern.is_unread for concern in cases[0].row.concerns):
+        return  # No setting is tried until the unread input is settled.
     from kubeproof.impl.scheduler.plugins.volume_binding import NOT_NEAR  # The command starts without the scheduler.
 
     if NOT_NEAR in excess.reason:  # This is kube-scheduler's message.

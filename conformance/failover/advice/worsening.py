@@ -49,6 +49,8 @@ def find_longer_outage(before: ClusterSpec, after: ClusterSpec, limits: Limits) 
     for failure, outage in excesses:
         is_unbounded = prove_seconds(after, outage) == inf
         if identify(failure, outage) not in (permanent if is_unbounded else too_long):
+            if is_unbounded and outage.proven_s < inf:
+                return f"the outage of {outage.name} then has no known maximum if {failure.clause}"
             limit = after.limits[outage.limit]
             extent = "never end" if is_unbounded else f"exceed your limit of {format_seconds(limit)}"
             return f"the outage of {outage.name} may then {extent} if {failure.clause}"

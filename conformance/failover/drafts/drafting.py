@@ -23,6 +23,7 @@ from kubeproof.conformance.failover.drafts.inventories import (
 )
 from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
+from kubeproof.conformance.failover.inputs.readers.addresses import is_name
 from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS
 from kubeproof.conformance.failover.inputs.readers.provisioning import SIGNS, list_installations
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Source
@@ -37,7 +38,7 @@ OF_ENDPOINT = ("nginx", "kubectl")
 """The tools among INSTALLERS whose files describe only the endpoint."""
 TIMER = re.compile(
     r"election.?timeout|heartbeat.?interval|leader.?elect|lease.?duration|renew.?deadline|retry.?period|node.?monitor"
-    r"|toleration.?seconds|eviction.?rate|shutdown.?delay",
+    r"|unreachable.?toleration|eviction.?rate|shutdown.?delay",
     re.IGNORECASE,
 )
 """The modelled flags, however an installer spells them."""
@@ -146,7 +147,8 @@ def _draft_endpoint(spec: ClusterSpec) -> Iterator[Entry]:
     is_gap = not {ENDPOINT, *OF_ENDPOINT}.isdisjoint(spec.ignorable)
     is_assumed = spec.lines.tree[ENDPOINT]["kind"].source == ASSUMED
     if is_gap or (is_assumed and is_invented(spec)):
-        yield Entry(ENDPOINT, PLACEHOLDER, f"{BALANCERS}, {ADDRESSES}, dns, local or single")
+        known = [f"what provides {host} at {source}? " for host, source in spec.facts.api_addresses if is_name(host)]
+        yield Entry(ENDPOINT, PLACEHOLDER, f"{''.join(known[:1])}{BALANCERS}, {ADDRESSES}, dns, local or single (one API server)")
     elif endpoint.kind == "balancer" and not endpoint.is_hosted and is_invented(spec):
         yield Entry(ENDPOINT, PLACEHOLDER, BALANCERS)
 

@@ -41,7 +41,8 @@ NAMES_ZONES = re.compile(r"\b(zones|availabilityZones?|failureDomains?):")
 OTHER_STORE = re.compile(r"\b(type: *kine|externalCluster:|datastore-endpoint)")
 VERSION = re.compile(
     r"^[ \t]*(?:(?:kube|kubernetes|k3s|rke2)_version|kubernetesVersion)[:=] *[\"']?v?(1\.\d\d)\b"
-    r"|^[ \t]*version: *[\"']?v?(1\.\d\d)\.\d+\+k0s",
+    r"|^[ \t]*version: *[\"']?v?(1\.\d\d)\.\d+\+(?:k0s|k3s|rke2)"
+    r"|^[^#\n]*--kubernetes-version[ =][\"']?v?(1\.\d\d)\b",
     re.MULTILINE,
 )
 DISTRIBUTION = re.compile(r"kubernetesVersion: *[\"']?v1\.\d\d\.\d+\+(k3s|rke2)")

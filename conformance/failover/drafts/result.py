@@ -25,8 +25,8 @@ LACKS = {
     "distribution": "the distribution",
     ZONES: "the machines in each zone",
     ETCD: "where etcd runs",
-    ENDPOINT: "the endpoint of the API",
-    "flags": "the timers",
+    ENDPOINT: "what provides the endpoint of the API",
+    "flags": "the installer's own timers",
 }
 """What is lacking if each key is open."""
 WITH_READER = (*get_args(Distribution), "Cluster API")

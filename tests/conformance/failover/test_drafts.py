@@ -209,6 +209,29 @@ def test_the_release_and_the_distribution_of_a_script_are_filled_in():
     assert (keys["release"], keys["distribution"], keys["zones"]) == ('"1.33"', "talos", "{a: {control-plane: 2}}")
 
 
+@pytest.mark.parametrize("line", ["version: v1.33.2+k3s1", "talosctl gen config --kubernetes-version 1.33.2"])
+def test_the_release_is_taken_from_a_version_of_k3s_or_from_a_flag(line):
+    assert draft(KUBESPRAY, f"{line}\n# --kubernetes-version=1.20.0\n")["release"] == '"1.33"'
+
+
+def test_a_description_names_the_address_that_was_read_and_asks_nothing_twice():
+    Path("kubeadm.yaml").write_text(f"{KUBEADM}apiServer:\n  extraArgs: {{default-not-ready-toleration-seconds: 9}}\n")
+    Path("inventory").write_text(KUBESPRAY)
+    Path("etcd.yml").write_text("etcd_deployment_type: host\n")
+    [problem] = diagnose(check_failover(["."], Limits(), seeds=0)).problems
+    *_, endpoint, flags, ignore = problem.fixes[0].code
+    assert "what provides api.example.org at ./kubeadm.yaml:3?" in endpoint
+    assert ("; see " in flags, ignore.partition("  #")[0]) == (False, "ignore: [Kubespray]")
+
+
+def test_a_hazard_does_not_say_that_no_setting_helps_if_none_was_tried():
+    Path("haproxy.cfg").write_text("listen api\n" + "".join(f"  server m{n} 192.0.2.{n}:6443 check\n" for n in (1, 2, 3)))
+    keys = {"from": "[haproxy.cfg]", "zones": ANSWERS["zones"], "flags": "{etcd: {odd: 1}}"}
+    problems = diagnose(check_failover(save(keys), Limits(), seeds=0)).problems
+    assert any("stuck_clients" in problem.ids for problem in problems)
+    assert "no setting that was tried helps" not in str(problems)
+
+
 def test_a_command_in_a_comment_installs_nothing():
     with pytest.raises(InvalidInput):
         draft("#!/bin/sh\n# kubeadm init\n")

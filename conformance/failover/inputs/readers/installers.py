@@ -30,7 +30,8 @@ INSTALLERS = (
     Installer(
         "Kubespray",
         "`zones` and `etcd` for the inventory, `node-endpoint: local`, `flags` for kube_kubeadm_*_extra_args",
-        line=r" *\[?(kube[-_](control_plane|master[]:]|network_plugin|apiserver_|controller_|kubeadm_)|loadbalancer_apis)",
+        line=r" *\[?(kube[-_](control_plane|master[]:]|network_plugin|apiserver_|controller_|kubeadm_)|loadbalancer_apis"
+        r"|etcd_deployment_type:)",
     ),
     Installer("k0s", "`zones` for the hosts, `etcd` for storage, `endpoint`, `flags` for extraArgs", r".*k0sproject\.io/Cluster"),
     Installer(

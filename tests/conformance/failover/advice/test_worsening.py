@@ -17,6 +17,12 @@ def test_an_outage_that_was_too_long_must_not_become_permanent(tmp_path):
     assert find_worsening(slow, slow, Limits()) == ""
 
 
+def test_an_outage_with_a_doubtful_bound_is_not_said_to_be_endless(tmp_path):
+    keys = {"failures": ["silent_machine"], "endpoint": KEEPING}
+    sentence = find_worsening(read(tmp_path, **keys), read(tmp_path, release="1.18", **keys), Limits())
+    assert "then has no known maximum if" in sentence
+
+
 def test_a_longer_lease_must_not_let_the_jobs_of_a_cron_job_overlap(tmp_path):
     template = make_workload(restartPolicy="Never")["spec"]["template"]
     job = {"spec": {"activeDeadlineSeconds": 600, "template": template}}
