@@ -8,7 +8,7 @@ An operator that mixes up two objects also exchanges their values, and these may
 So the first test with an exchange fails, and a control run takes the plan without one of the objects. A field counts as
 allocated only if another object then gets a value that it does not get otherwise. No such run can tell the children of one
 object apart: an operator that mixes up their settings sends the same writes as an allocator that serves them in another order.
-So an exchange among these remains a difference, even in an allocated field, and its finding says how to accept it.
+So these must keep their order, even if their object gets other values, and the finding says how to accept another one.
 
 Nor have objects merely been served in another order if:
 
@@ -46,6 +46,14 @@ class Cell(NamedTuple):
     text: str
 
 
+class Child(NamedTuple):
+    """A cell with the names of the plan's objects to which it belongs. Its `role` is its place without those names."""
+
+    cell: Cell
+    parents: frozenset[str]
+    role: str
+
+
 def permute(
     reference: Reference, steps: Sequence[Step], step: int, state: State, seen: State, writes: Sequence[RecordedWrite]
 ) -> Reference:
@@ -55,19 +63,29 @@ def permute(
     """
     if not reference.allocated:
         return reference
-    differences = reference.expected[step].find_differences(state)
     table = _Table(steps)
+    # An earlier exchange may have reordered the values that new children take over from deleted objects.
+    for column, copies in reference.permuted.items():
+        if reordering := table.find_reordering(reference, step, column, seen):
+            reference = _Exchange(reordering, copies, table).apply(reference, step)
+    return _follow_exchanges(reference, table, step, state, seen, writes)
+
+
+def _follow_exchanges(
+    reference: Reference, table: _Table, step: int, state: State, seen: State, writes: Sequence[RecordedWrite]
+) -> Reference:
+    """Apply one exchange after the other, for as long as that leaves fewer differences."""
+    differences = reference.expected[step].find_differences(state)
     for column, moved in table.group(differences).items():
-        # After a permutation, even the children of one object may get the freed values in another order.
-        if column not in reference.permuted and table.is_among_children(reference.expected[step], moved):
-            continue
         exchange = table.find_exchange(reference, step, column, moved) if column in reference.allocated else {}
-        if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
+        if not exchange or table.find_reordering(reference, step, column, seen, moved):
+            continue
+        if not _was_reassigned(reference, step, moved, exchange, seen, writes):
             columns = reference.permuted.get(column) or frozenset(table.find_copies(reference, step, exchange, differences))
             permuted = _Exchange(exchange, columns | {column}, table).apply(reference, step)
             permuted = permuted._replace(permuted={**reference.permuted, column: columns | {column}})
             if len(permuted.expected[step].find_differences(state)) < len(differences):
-                return permute(permuted, steps, step, state, seen, writes)
+                return _follow_exchanges(permuted, table, step, state, seen, writes)
     return reference
 
 
@@ -82,10 +100,10 @@ def may_be_order_of_children(
     """Whether the differences may stem from an allocator that has served the children of one object in another order."""
     table = _Table(steps)
     for column, moved in table.group(differences).items():
-        if table.is_among_children(reference.expected[step], moved):
-            exchange = table.find_exchange(reference, step, column, moved)
-            if exchange and not _was_reassigned(reference, step, moved, exchange, seen, writes):
-                return True
+        exchange = table.find_exchange(reference, step, column, moved)
+        is_reordered = exchange and table.find_reordering(reference, step, column, seen, moved)
+        if is_reordered and not _was_reassigned(reference, step, moved, exchange, seen, writes):
+            return True
     return False
 
 
@@ -96,7 +114,7 @@ def list_omissions(reference: Reference, steps: Sequence[Step], step: int, diffe
     for column, moved in table.group(differences).items():
         if column not in reference.allocated and table.find_exchange(reference, step, column, moved):
             for difference in moved:
-                sources |= table.find_sources(reference.expected[step], difference) or table.names
+                sources |= table.find_sources(reference.expected[step], *difference[:2]) or table.names
     # Nothing comes after the last one, to take its value.
     return [*dict.fromkeys(earlier.target[2] for earlier in steps[:step] if earlier.target[2] in sources)][:-1]
 
@@ -146,6 +164,23 @@ def _was_reassigned(
         if any(str(value) in exchange or _is_alike(str(value), str(got)) for value in earlier - {got}):
             return True
     return False
+
+
+def _arrange(siblings: Sequence[Child], texts: Sequence[str], holders: Mapping[str, Child]) -> list[str]:
+    """Return the values of one object's children in the usual order. `holders` has who gets each value without a fault."""
+    former = [holders[text] for text in texts if text in holders]
+    by_role = {child.role: child.cell.text for child in former}
+    # If they have taken over from their counterparts in one object, that shows the order even of values that have none.
+    if len({child.parents for child in former}) == 1 and by_role.keys() == {child.role for child in siblings}:
+        return [by_role[child.role] for child in siblings]
+    ascending = sorted(siblings, key=lambda child: _pad_numbers(child.cell.text))
+    by_rank = dict(zip(ascending, sorted(texts, key=_pad_numbers), strict=True))
+    return [by_rank[child] for child in siblings]
+
+
+def _pad_numbers(text: str) -> str:
+    """Return a key by which 9 comes before 10."""
+    return re.sub(r"\d+", lambda number: number[0].zfill(20), text)
 
 
 def _is_alike(earlier: str, text: str) -> bool:
@@ -237,23 +272,44 @@ class _Table:
         # A map from the values to their holders.
         yield from (self.name_column(name, path[:-1]) for name, path in differing if path and path[-1] in exchange)
 
-    def find_sources(self, expected: Expected, difference: Difference) -> frozenset[str]:
+    def find_sources(self, expected: Expected, name: str, field: Path) -> frozenset[str]:
         """Return the names of the plan's objects to which a field belongs, as far as its place and its owners show that."""
-        paths = [path for fields in expected.shapes[difference.object].objects for path in fields]
+        paths = [path for fields in expected.shapes[name].objects for path in fields]
         owners = [path[2] for path in paths if path[:2] == ("metadata", "ownerReferences")]
-        place = " ".join([difference.object, *difference.path, *owners])
+        place = " ".join([name, *field, *owners])
         return frozenset(given for given in self.names if _mentions(place, given))
 
-    def is_among_children(self, expected: Expected, moved: Sequence[Difference]) -> bool:
-        """Whether one of the plan's objects has its usual values of a column, but in other children."""
-        families: dict[frozenset[str], list[Difference]] = {}
-        for difference in moved:
-            if sources := self.find_sources(expected, difference):
-                families.setdefault(sources, []).append(difference)
-        return any(
-            Counter(child.expected for child in children) == Counter(child.got for child in children)
-            for children in families.values()
-        )
+    def find_reordering(
+        self, reference: Reference, step: int, column: Column, seen: State, moved: Sequence[Difference] = ()
+    ) -> dict[str, str]:
+        """Return the exchange that restores the usual order among each object's children that got values since `seen`.
+
+        They have the expected values, apart from the `moved` ones.
+        """
+        usual = [*self._list_children((reference.unpermuted or reference.expected)[: step + 1], column)]
+        got = {difference[:2]: str(difference.got) for difference in moved}
+        texts = {cell[:2]: cell.text for cell in self.list_columns(reference.expected[step]).get(column, ())} | got
+        fresh = {place: text for place, text in texts.items() if str(get_value(seen, place)) != text}
+        families: dict[frozenset[str], list[Child]] = {}
+        for place, child in {child.cell[:2]: child for child in usual}.items():
+            if place in fresh:
+                families.setdefault(child.parents, []).append(child)
+        holders = {child.cell.text: child for child in usual}
+        exchange: dict[str, str] = {}
+        for siblings in families.values():
+            values = [fresh[child.cell[:2]] for child in siblings]
+            exchange |= {old: new for old, new in zip(values, _arrange(siblings, values, holders), strict=True) if old != new}
+        return exchange
+
+    def _list_children(self, states: Sequence[Expected], column: Column) -> Iterator[Child]:
+        """Yield the cells of a column in each state. One that names no parent belongs to the step that has created it."""
+        creators: dict[str, str] = {}
+        for number, expected in enumerate(states):
+            for name in expected.shapes:
+                creators.setdefault(name, name if name.endswith(OF_SETUP) else f"step {number}")
+            for cell in self.list_columns(expected).get(column, ()):
+                parents = self.find_sources(expected, *cell[:2]) or frozenset([creators[cell.object]])
+                yield Child(cell, parents, _replace_words(" ".join([cell.object, *cell.path]), dict.fromkeys(parents, "*")))
 
 
 class _Exchange(NamedTuple):
@@ -274,7 +330,11 @@ class _Exchange(NamedTuple):
             for expected in reference.expected[step:]
         ]
         counts = Counter({(verb, self._rename(name)): count for (verb, name), count in reference.counts.items()})
-        return reference._replace(expected=[*reference.expected[:step], *later], counts=counts | Counter(reference.counts))
+        return reference._replace(
+            expected=[*reference.expected[:step], *later],
+            unpermuted=reference.unpermuted or reference.expected,
+            counts=counts | Counter(reference.counts),
+        )
 
     def _rename(self, name: str) -> str:
         return _replace_words(name, self.texts) if self.table.name_column(name, NAME) in self.columns else name

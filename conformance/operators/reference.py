@@ -29,6 +29,7 @@ class Reference(NamedTuple):
     `kept` has for each step the values whose order varies between the runs, but which it changes in none.
     `allocated` has the columns whose values depend on which objects were served before.
     `permuted` has the columns whose values one test has allocated in another order, each with their copies (allocations.py).
+    `unpermuted` then has the expected states as they were learned.
     """
 
     literal: str
@@ -44,6 +45,7 @@ class Reference(NamedTuple):
     kept: Mapping[int, Sequence[Place]] = {}
     allocated: frozenset[Column] = frozenset()
     permuted: Mapping[Column, frozenset[Column]] = {}
+    unpermuted: Sequence[Expected] = ()
 
     @classmethod
     def learn(cls, literal: str, records: Sequence[Record], patience_s: float) -> Reference:

@@ -43,8 +43,15 @@ def with_reservation(it, name, value):
 
 def in_children(it, name, ports):
     owner = owned_by(it.put("Tenant", name))
-    for child, port in zip(("http", "metrics"), ports, strict=True):
+    for child, port in zip(("http", "metrics", "peer", "raft"), ports, strict=False):
         it.put("ConfigMap", f"{name}-{child}", owner, data={"port": port})
+
+
+def in_strays(it, name, ports):
+    """Neither their names nor any owners show whose children they are."""
+    it.put("Tenant", name)
+    for child, port in zip(("http", "metrics"), ports, strict=True):
+        it.put("ConfigMap", f"{name[::-1]}-{child}", data={"port": port})
 
 
 def with_table(entry):
@@ -180,9 +187,10 @@ def test_values_that_are_not_allocated_must_not_be_mixed_up(red, blue, alone):
 PAIRS = [[("red", (80, 81))], [("blue", (82, 83))]]
 
 
+@pytest.mark.parametrize("assign", [in_children, in_strays])
 @pytest.mark.parametrize(("red", "blue"), [((82, 83), (80, 81)), ((80, 82), (81, 83)), ((81, 82), (80, 83))])
-def test_children_of_several_objects_may_be_served_in_another_order(red, blue):
-    findings, notes = check(PAIRS, [[], [("red", red), ("blue", blue)]], in_children)
+def test_children_of_several_objects_may_be_served_in_another_order(red, blue, assign):
+    findings, notes = check(PAIRS, [[], [("red", red), ("blue", blue)]], assign)
     assert (findings, len(notes)) == ([], 1)
 
 
@@ -196,6 +204,51 @@ def test_an_exchange_among_the_children_of_one_object_fails_with_advice(ports, a
     tested = [[], [*(("red", pair) for pair in ports), ("blue", (82, 83))]]
     [finding], notes = run_oracles(PAIRS, tested, in_children, alone=alone)
     assert (finding.advice, notes) == (advice, [])
+
+
+@pytest.mark.parametrize("assign", [in_children, in_strays])
+@pytest.mark.parametrize(
+    ("red", "blue"), [((83, 82), (80, 81)), ((83, 82), (81, 80)), ((82, 80), (81, 83)), ((80, 81), (83, 82))]
+)
+def test_another_order_of_the_objects_hides_no_exchange_among_children(red, blue, assign):
+    [finding], notes = run_oracles(PAIRS, [[], [("red", red), ("blue", blue)]], assign)
+    assert (finding.advice, notes) == (ADVICE_ON_CHILDREN, [])
+
+
+@pytest.mark.parametrize(
+    ("usual", "tested", "right"),
+    [
+        ([*PAIRS, [("green", (84, 85))]], [[], [("red", (82, 83)), ("blue", (80, 81))]], (84, 85)),
+        (
+            [*PAIRS, [("red", None), ("blue", None)], [("green", (80, 81, 82, 83))]],
+            [[], [("red", (82, 83)), ("blue", (80, 81))], [("red", None), ("blue", None)]],
+            (80, 81, 82, 83),
+        ),
+        (
+            [[("red", (80,))], [("blue", (81,))], [("red", None), ("blue", None)], [("green", (80, 81))]],
+            [[], [("red", (81,)), ("blue", (80,))], [("red", None), ("blue", None)]],
+            (80, 81),
+        ),
+        (
+            [[("red", (8, 9))], [("blue", (10,))], [("green", (11, 12, 13))]],
+            [[], [], [("blue", (8,)), ("red", (12, 13))]],
+            (9, 10, 11),
+        ),
+        (
+            [[("red", ("kiwi", "fig"))], [("blue", ("date", "plum"))], [("green", ("lime", "pear"))]],
+            [[], [], [("blue", ("date", "plum")), ("red", ("lime", "pear"))]],
+            ("kiwi", "fig"),
+        ),
+    ],
+    ids=["a later step", "freed values", "freed in reverse", "unequal numbers", "values without an order"],
+)
+def test_children_keep_their_order_whichever_values_they_get(usual, tested, right):
+    def list_advice(ports):
+        steps = [*tested, []][: len(usual)]
+        findings, _ = run_oracles(usual, [*steps[:-1], [*steps[-1], ("green", ports)]], in_children, sizes=(1, 1, 1))
+        return [finding.advice for finding in findings]
+
+    assert (list_advice(right), list_advice(right[::-1])) == ([], [ADVICE_ON_CHILDREN])
 
 
 def test_allocated_values_may_equal_those_of_the_plan():
