@@ -29,7 +29,7 @@ import re
 import signal
 import subprocess
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import ExitStack, suppress
 from functools import cache
 from tempfile import TemporaryDirectory
 
@@ -37,6 +37,7 @@ from kubeproof.conformance.conform.configuration import find_configuration
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, Replacement
 from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS
@@ -93,15 +94,15 @@ def _require_supported(program: str, minor: int) -> int:
 
 def _read_output(words: list[str], environment: dict[str, str]) -> bytes:
     null = subprocess.DEVNULL
-    with (
-        subprocess.Popen(words, env=environment, stdin=null, stdout=subprocess.PIPE, stderr=null, start_new_session=True) as run,
-        closing(Watchdog(run.pid)),
-    ):
-        try:
-            return run.communicate(timeout=VERSION_S)[0]
-        except BaseException:
-            signal_group(run.pid, signal.SIGKILL)
-            raise
+    with ExitStack() as stack:
+        with defer_signals():  # An interruption within Popen would lose a program that already runs.
+            run = subprocess.Popen(
+                words, env=environment, stdin=null, stdout=subprocess.PIPE, stderr=null, start_new_session=True
+            )
+            stack.enter_context(run)
+            stack.callback(signal_group, run.pid, signal.SIGKILL)
+            stack.callback(Watchdog(run.pid).close)
+        return run.communicate(timeout=VERSION_S)[0]
 
 
 def _list_words(operator: Operator) -> set[str]:

@@ -18,6 +18,7 @@ from contextlib import suppress
 from typing import IO
 
 from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.trace.violation import shortened
@@ -42,18 +43,19 @@ class Process:
         self._unread = bytearray()
         self._surplus: list[bytes] = []
         self._words = b""
-        try:
-            self._child = subprocess.Popen(
-                command,
-                bufsize=0,
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.PIPE,
-                start_new_session=True,
-            )
-        except OSError as problem:
-            raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}; {EXPECTED_NODE}") from problem
-        self._stopping = weakref.finalize(self, _stop, self._child, Watchdog(self._child.pid), os.getpid())
+        with defer_signals():  # An interruption within Popen would lose a node that already runs.
+            try:
+                self._child = subprocess.Popen(
+                    command,
+                    bufsize=0,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.PIPE,
+                    start_new_session=True,
+                )
+            except OSError as problem:
+                raise InvalidInput(where, None, f"the node cannot be started: {problem.strerror}; {EXPECTED_NODE}") from problem
+            self._stopping = weakref.finalize(self, _stop, self._child, Watchdog(self._child.pid), os.getpid())
         self._stdin, self._stdout, self._stderr = [pipe.fileno() for pipe in _get_pipes(self._child)]
         self._poll = select.poll()
         for pipe in (self._stdin, self._stdout, self._stderr):

@@ -56,5 +56,5 @@ def run_fault_command(
 
 
 def _await_end(shell: subprocess.Popen[bytes], limit_s: float) -> None:
-    with suppress(subprocess.TimeoutExpired):
+    with defer_signals(), suppress(subprocess.TimeoutExpired):  # A terminal that closes sends SIGHUP twice.
         shell.wait(limit_s)

@@ -27,10 +27,11 @@ def work(_):
 [*Processes(2).map_unordered(work, [1], lambda: None)]
 """
 COMMAND = """
+from subprocess import PIPE
 from kubeproof.conformance.run.children import start_command
 
-with start_command(["sh", "-c", "trap '' TERM HUP; sleep 300 & sleep 1; echo started; wait"]) as process:
-    process.wait()
+with start_command(["sh", "-c", "trap '' TERM HUP; sleep 300 & read watched; echo started; wait"], stdin=PIPE) as process:
+    process.communicate(b"the watchdog runs")
 """
 WATCHER = """
 import os, sys

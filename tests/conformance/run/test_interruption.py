@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import signal
 import subprocess
+from contextlib import ExitStack
 
 import pytest
 
@@ -76,3 +77,18 @@ def test_a_fault_that_is_interrupted_as_it_starts_ends_after_the_load_has_stoppe
     with pytest.raises(KeyboardInterrupt), fault:
         pytest.fail("the block has begun")
     assert [process.returncode for process in started] == [0, -signal.SIGKILL]
+
+
+def test_a_second_signal_does_not_stop_a_fault_halfway(monkeypatch):
+    def interrupt_and_wait(timeout=None):
+        monkeypatch.undo()
+        signal.raise_signal(signal.SIGINT)
+        shell.send_signal(signal.SIGTERM)  # It stands for the regular end, as opposed to SIGKILL.
+        return shell.wait(timeout)
+
+    with ExitStack() as stack:
+        stack.enter_context(pytest.raises(KeyboardInterrupt))
+        shell = stack.enter_context(run_fault_command("outage", "exec sleep 60", 30))
+        monkeypatch.setattr(shell, "wait", interrupt_and_wait)
+        signal.raise_signal(signal.SIGINT)
+    assert shell.returncode == -signal.SIGTERM
