@@ -56,10 +56,20 @@ def test_a_rejected_credential_is_hidden_and_its_flag_is_named(value, error):
     assert conceal(hidden) == hidden
 
 
-@pytest.mark.parametrize("value", ["planted x=1", 'a" for "--planted-token" flag'], ids=["cut at a field", "like a flag"])
-def test_a_rejected_value_is_hidden_if_its_flag_is_uncertain(value):
-    line = f'Error: invalid argument "{value}" for "--token" flag: invalid syntax'
-    assert quote_error(line, len("Error")) == "invalid argument <hidden 1>"
+@pytest.mark.parametrize("text", ['"planted', '"a" for "--planted-token" flag" for "--token" flag'], ids=["cut", "like a flag"])
+def test_a_rejected_value_is_hidden_if_its_flag_is_uncertain(text):
+    assert conceal(f"invalid argument {text}") == "invalid argument <hidden 1>"
+
+
+@pytest.mark.parametrize("value", ["planted x=1", 'plan"ted x=1', "a error=planted"])
+def test_no_field_is_taken_from_a_rejected_credential(value):
+    line = f'Error: invalid argument {json.dumps(value)} for "--token" flag: cannot parse {value}'
+    assert quote_error(line, len("Error")) == 'invalid argument <hidden 1> for "--token" flag'
+
+
+def test_the_rejected_value_of_another_flag_is_not_cut_at_a_field():
+    error = 'invalid argument "A=true, B=true" for "--feature-gates" flag: unrecognized feature gate'
+    assert quote_error(f"Error: {error} attempt=1", len("Error")) == error
 
 
 @pytest.mark.parametrize(

@@ -41,7 +41,7 @@ PRINTED_FIELD = re.compile(
     r"""|(?m:^)[-+]?[^\S\n]*+(?:"?Value"?: |(?:env|data|stringData):\n)|\n@@ -"""
 )
 """The start of a confidential field in JSON, YAML or Go's notation, or of the diff with which an update of a pod is rejected."""
-_REJECTED_VALUE = re.compile(r'invalid (?:argument|value) (?=\\*+")')
+REJECTED_VALUE = re.compile(r'invalid (?:argument|value) (?=\\*+")')
 """The start of the error with which pflag or Go's package flag rejects a value. The flag and a cause follow the value."""
 _FLAG_OF_CREDENTIAL = re.compile(
     rf'"( for (?:\\*+"(?:-\w, )?--[\w.-]{{0,60}}{_NAME}\\*+"(?: flag)?|flag -[\w.-]{{0,60}}{_NAME}(?![\w.-])))'
@@ -63,7 +63,7 @@ def _find_hidden_rest(text: str) -> tuple[int, str]:
     """
     field = PRINTED_FIELD.search(text)
     end = field.end() if field else len(text)
-    if rejected := _REJECTED_VALUE.search(text, 0, end):
+    if rejected := REJECTED_VALUE.search(text, 0, end):
         flags = _FLAG_OF_CREDENTIAL.findall(text, rejected.end())
         if len(flags) == 1:
             return rejected.end(), flags[0]

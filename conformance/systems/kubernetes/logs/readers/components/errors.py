@@ -12,6 +12,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
+from kubeproof.conformance.systems.kubernetes.objects.credentials import REJECTED_VALUE
 from kubeproof.conformance.systems.kubernetes.objects.cutting import cut_at_object, cut_at_value
 
 MAX_QUOTED = 300
@@ -92,6 +93,7 @@ KNOWN_ERRORS = (
 _FIELD = re.compile(r'\berr(?:or)?=(?:"(?P<quoted>(?:[^"\\]|\\.){1,2000})|(?P<bare>.{1,2000}))')
 _AFTER_COLON = re.compile(r"(?:, will retry in \S{1,16})?(?:,? err(?:or)?)?: (?P<bare>.{1,2000})")
 _NEXT_FIELD = re.compile(r" [\w@.-]{1,64}=")
+_REJECTED_FLAG = re.compile(rf'{REJECTED_VALUE.pattern}.{{1,2000}}?" for (?:\\*+"|flag )-')
 
 
 @lru_cache(maxsize=1024)
@@ -110,6 +112,8 @@ def rate_error(error: str) -> Depth:
 
 def quote_error(text: str, message_end: int) -> str:
     """Return the error that a line gives for its message, known or not: in a field, or after a colon. It may be empty."""
+    if rejected := REJECTED_VALUE.search(text):  # A part of that error would not show that it repeats a credential.
+        text = text[: rejected.start()] + conceal(text[rejected.start() :])
     if field := _FIELD.search(text):
         return shorten_error(_unescape(field["quoted"]) if field["quoted"] else _cut_fields(field["bare"]))
     if rest := _AFTER_COLON.match(text, message_end):
@@ -147,7 +151,9 @@ def _cut_values(error: str) -> str:
 
 def _cut_fields(text: str) -> str:
     """Return an error without what follows it: further fields, and the closing quote or bracket of its message."""
-    error = _unescape(_NEXT_FIELD.split(text, maxsplit=1)[0]).strip()
+    rejected = _REJECTED_FLAG.match(text)  # The value of a flag may look like fields.
+    field = _NEXT_FIELD.search(text, rejected.end() if rejected else 0)
+    error = _unescape(text[: field.start()] if field else text).strip()
     if error.count('"') % 2:
         error = error.removesuffix('"')
     if error.count(")") > error.count("("):
