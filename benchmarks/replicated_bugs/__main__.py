@@ -30,7 +30,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=replicated_bugs.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", default=[NO_BUG, *SWITCHES], help=f"run only these bugs, or {NO_BUG}")
     parser.add_argument("--etcd", required=True, help="the executable of the members")
-    parser.add_argument("--harsh", action="store_true", help="keep the log short, and let each kill be a loss of power")
+    parser.add_argument(
+        "--loses-power", action="store_true", help="let each kill be a loss of power, which the recipe cannot cause"
+    )
     parser.add_argument("--jobs", type=int, default=1, help="how many clusters run at once")
     parser.add_argument("--show", action="store_true", help="also print the output of each run")
     arguments = parser.parse_args()
@@ -40,7 +42,7 @@ def main() -> None:
         parser.error(f"expected an executable as --etcd, got {arguments.etcd}")
     print_provenance(None)
     recipes = [
-        adapt_recipe(MANUAL.read_text(), bug, str(Path(etcd).absolute()), ports, is_harsh=arguments.harsh)
+        adapt_recipe(MANUAL.read_text(), bug, str(Path(etcd).absolute()), ports, loses_power=arguments.loses_power)
         for bug, ports in zip(arguments.names, find_ports(), strict=False)
     ]
     scores: Counter[str] = Counter()

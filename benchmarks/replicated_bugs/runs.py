@@ -20,7 +20,6 @@ from benchmarks.replicated_bugs.journal import JOURNAL, read_journal
 
 ROOT = Path(__file__).parents[2]
 MANUAL = Path(kubeproof.__file__).parent / "docs" / "conform.md"
-SHORT_LOG = "--snapshot-count 10 --snapshot-catchup-entries 10"
 
 
 class Ports(NamedTuple):
@@ -53,16 +52,16 @@ def _is_free(port: int) -> bool:
     return False
 
 
-def adapt_recipe(manual: str, bug: str, etcd: str, ports: Ports, *, is_harsh: bool) -> str:
+def adapt_recipe(manual: str, bug: str, etcd: str, ports: Ports, *, loses_power: bool) -> str:
     """Return the manual's recipe with other ports, and with a front that shares each member's file of process ids."""
     recipe = manual.partition("### Test a cluster through a failover")[2].partition("```sh\n")[2].partition("```")[0]
     front = f"PYTHONPATH={shlex.quote(str(ROOT))} {shlex.quote(sys.executable)} -m {__package__}.front"
-    front += f" {bug} $1 {ports.front}$1 {ports.member}$1 {'--loses-power' if is_harsh else ''}"
+    front += f" {bug} $1 {ports.front}$1 {ports.member}$1 {'--loses-power' if loses_power else ''}"
     for old, new in {
         ":2381": f":{ports.front}",
         ":2382": f":{ports.peer}",
         "--listen-client-urls $client$1": f"--listen-client-urls http://127.0.0.1:{ports.member}$1",
-        "\netcd ": f"\n{shlex.quote(etcd)} {SHORT_LOG if is_harsh else ''} ",
+        "\netcd ": f"\n{shlex.quote(etcd)} ",
         "echo $! > m$1.pid": f"etcd=$!\n{front} >> front$1.log 2>&1 &\necho $etcd $! > m$1.pid",
     }.items():
         if old not in recipe:

@@ -20,7 +20,7 @@ def test_each_bug_has_a_switch():
 
 def test_the_faults_of_the_recipe_are_unchanged():
     manual = MANUAL.read_text()
-    recipe = adapt_recipe(manual, NO_BUG, "etcd", Ports(2500, 2501, 2502), is_harsh=False)
+    recipe = adapt_recipe(manual, NO_BUG, "etcd", Ports(2500, 2501, 2502), loses_power=False)
     assert "--endpoint http://127.0.0.1:25001," in recipe
     assert recipe[recipe.index("--custom-fault") :] in manual
 

@@ -129,8 +129,9 @@ class Campaign:
         self._phase = f"under the fault {fault.name}"
         self._announce(self._phase)
         probe = self._make_probe("fault", self._members)
+        chores = [chore for _, spanning, _ in spans for chore in spanning.chores]
         outcomes: list[tuple[Injected, Recovery]] = []
-        account = _attempt(LINEARIZABLE, probe, lambda: outcomes.append(self._inject(fault, probe, number)))
+        account = _attempt(LINEARIZABLE, probe, lambda: outcomes.append(self._inject(fault, probe, number, chores)))
         self._add_findings([*probe.findings, *account.findings])
         self.gaps += [gap._replace(reason=f"{self._phase}: {gap.reason}", properties=()) for gap in account.gaps]
         if not outcomes:
@@ -153,11 +154,15 @@ class Campaign:
         self.faults.append(StoreFault(fault.name, injected.effects, is_survived, unchecked))
         return not unrecovered
 
-    def _inject(self, fault: Fault, probe: Probe, number: int) -> tuple[Injected, Recovery]:
+    def _inject(
+        self, fault: Fault, probe: Probe, number: int, chores: Iterable[Callable[[Endpoint], object]]
+    ) -> tuple[Injected, Recovery]:
         history = History(probe, number, has_faults=True)
         options = self._options
         urls = ",".join(member.url for member in self._members)
         with connect_all(urls, options.security, CLIENT_TIMEOUT_S) as impatient, history.open_load(impatient) as load:
+            for chore in chores:
+                load.start_chore(chore)
             clients = CLIENTS_PER_MEMBER * max(2, len(impatient))
             [injected], recovery = run_under_faults(load, clients, 0, [fault], RECOVERY_FACTOR * options.timeout_s)
         findings, doubt, _ = history.check()

@@ -11,6 +11,7 @@ should.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -27,10 +28,13 @@ from kubeproof.conformance.conform.store.probe import (
 from kubeproof.conformance.conform.store.watch import Compacted, open_watch
 from kubeproof.conformance.conform.store.writes import decode_conflict
 from kubeproof.conformance.record.etcd.client import Failed
+from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.impl.store import requests as etcd
 
 RETAINED = 1000
 """kine never compacts its latest revisions (--compact-min-retain)."""
+CYCLES = 32
+"""A key is created, updated and deleted so often before a fault. Compacting each of these revisions takes about 25 s."""
 COMPACTION_KEY = b"compact_rev_key"
 NOT_COMPACTED = f"the store accepts a compaction, but still has the history after {RETAINED:,} more writes"
 
@@ -68,16 +72,32 @@ def _make_claim(key: bytes, version: int, value: bytes) -> etcd.TxnRequest:
 
 def check_compacted_reads(probe: Probe) -> None:
     """A compaction keeps the state from its revision on. An earlier read fails with etcd's error, or is still correct."""
-    span_compacted_reads(probe)()
+    past, revision = _write_history(probe)
+    _expect_reads(probe, [past], revision, _compact(probe, revision))
 
 
 def span_compacted_reads(probe: Probe) -> Verification:
-    """No member forgets a compaction, and then returns what is left of an old revision."""
+    """No member forgets a compaction, and then returns what is left of an old revision, or discards too much.
+
+    The compactions go on during the fault, one revision at a time, so that a member misses some and is interrupted in others.
+    As those of Kubernetes, they stay behind the latest revision. They discard nothing that a later check writes.
+    """
     past, revision = _write_history(probe)
-    return partial(_expect_reads, probe, past, revision, _compact(probe, revision))
+    is_compacted = _compact(probe, revision)
+    steps = [write("pods/passing") for _ in range(CYCLES) for write in (probe.put, probe.put, probe.delete)]
+    requested = [revision]
+
+    def compact_further(member: Endpoint) -> None:
+        if steps:
+            requested.append(steps.pop(0))
+            with suppress(Failed):  # It may have taken effect all the same.
+                member.client.call(etcd.CompactionRequest(requested[-1]))
+
+    probe.chores.append(compact_further)
+    return lambda: _expect_reads(probe, [past, *requested[:-1]], requested[-1], is_compacted)
 
 
-def _expect_reads(probe: Probe, past: int, revision: int, is_compacted: bool) -> None:
+def _expect_reads(probe: Probe, discarded: Sequence[int], revision: int, is_compacted: bool) -> None:
     probe.expect_state("after a compaction")
     try:
         probe.expect_state(f"at revision {revision}, at which the store was compacted", revision=revision)
@@ -85,7 +105,8 @@ def _expect_reads(probe: Probe, past: int, revision: int, is_compacted: bool) ->
         if str(failure) == COMPACTED:
             raise Violated(f"revision {revision} cannot be read after a compaction at {revision}, which must keep it") from None
         raise
-    for name in (COLLECTION, "pods/updated", "pods/deleted"):
+    single_keys = [(name, discarded[0]) for name in ("pods/updated", "pods/deleted")]
+    for name, past in [*((COLLECTION, past) for past in discarded), *single_keys]:
         try:
             probe.expect_state(f"at the compacted revision {past}", name, past)
         except Failed as failure:

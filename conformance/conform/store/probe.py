@@ -118,6 +118,8 @@ class Probe:
         """How often the check has tried to provoke a race."""
         self.findings: list[AnyFinding] = []
         """The violations in its histories, which may be those of other needs."""
+        self.chores: list[Callable[[Endpoint], object]] = []
+        """What a check that spans a fault does again and again while that lasts, at any member."""
         self._race_s = race_s
         self.names: set[str] = set()
         """All names that may exist, also by a write that was not acknowledged."""

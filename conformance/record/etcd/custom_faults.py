@@ -58,6 +58,8 @@ def run_under_faults(
     """
     load.awaits_faults = bool(faults)
     load.start_watchers()
+    if faults:
+        load.start_watchers_ahead()
     load.start_clients(clients, operations)
     injected = []
     for fault in faults:

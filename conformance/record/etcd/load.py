@@ -21,7 +21,7 @@ from kubeproof.conformance.record.etcd.client import JSON, PERMISSION_DENIED, Fa
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.members import Members
-from kubeproof.conformance.record.etcd.watcher import RETRY_S, Watcher
+from kubeproof.conformance.record.etcd.watcher import RETRY_S, Watcher, WatcherAhead
 from kubeproof.conformance.record.etcd.workload import Requests, Workload
 from kubeproof.conformance.run.interruption import defer_signals
 
@@ -31,6 +31,8 @@ CATCH_UP_S = 10.0
 """How long a watch may deliver nothing while it is behind. The checker reports one that is 5 s late."""
 PACE_S = 0.03
 """The pause between two requests of a client that waits for faults, which keeps the trace small."""
+CHORE_S = 0.25
+"""The pause between two calls of a chore."""
 POLL_S = 0.02
 THREADS_MAX = 1000
 
@@ -65,6 +67,7 @@ class Load:
         self._clients: list[Future[None]] = []
         self._watchers: list[Watcher] = []
         self._actors = map("client-{}".format, count())
+        self._watcher_names = map("watcher-{}".format, count())
         self._unread: set[Endpoint] = set()
         """The members at which the main thread awaits a read."""
         self._changed = 0
@@ -98,9 +101,18 @@ class Load:
         members = self.members.all
         routes = [(member,) for member in members]
         for route in [*routes, members] if len(members) > 1 else routes:
-            watcher = Watcher(f"watcher-{len(self._watchers)}", route, self.members, self._workload, self.log)
-            self._watchers.append(watcher)
-            self._start(watcher.run, self._stop)
+            self._start_watcher(Watcher(next(self._watcher_names), route, self.members, self._workload, self.log))
+
+    def start_watchers_ahead(self) -> None:
+        """Start a watcher at each member that gets ahead of it while it is down. A single member is never behind."""
+        if len(self.members.all) > 1:
+            for member in self.members.all:
+                name = next(self._watcher_names)
+                self._start_watcher(WatcherAhead(name, member, self.members, self._workload, self.log, lambda: self._changed))
+
+    def start_chore(self, chore: Callable[[Endpoint], object]) -> None:
+        """Call a function again and again, each time with a member that is up. Its requests are not recorded."""
+        self._start(self._run_chore, chore)
 
     def is_done(self) -> bool:
         """Whether the clients have sent all their requests."""
@@ -157,6 +169,10 @@ class Load:
             behind = list_behind()
         return [member for member in self.members.all if any(watcher.member == member for watcher in behind)]
 
+    def _start_watcher(self, watcher: Watcher) -> None:
+        self._watchers.append(watcher)
+        self._start(watcher.run, self._stop)
+
     def _start(self, work: Callable[..., None], *arguments: Any) -> Future[None]:
         with defer_signals():  # The pool would not wait for a thread that it was just starting.
             self._threads.append(self._pool.submit(work, *arguments))
@@ -186,6 +202,11 @@ class Load:
                 raise Failed(PERMISSION_DENIED, outcome["err"]["msg"])
             if self.awaits_faults:
                 self._stop.wait(PACE_S)
+
+    def _run_chore(self, chore: Callable[[Endpoint], object]) -> None:
+        while not self._stop.wait(CHORE_S):
+            if member := self.members.choose():
+                chore(member)
 
     def _run_reader(self, actor: str, member: Endpoint) -> None:
         """Read from a member while it is down or unread. A read without a response says nothing, and is dropped."""

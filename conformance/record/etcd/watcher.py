@@ -1,13 +1,13 @@
 """A watcher of a recording, which resumes after its last event whenever its watch ends, as etcd's client does.
 
 One that has a single member waits for it, and so tests how that member catches up after a fault. One that has several moves on to
-the next, and so tests whether a watch can be resumed elsewhere.
+the next, and so tests whether a watch can be resumed elsewhere. A `WatcherAhead` tests a member that is behind its client.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import cycle
 from threading import Event as Flag
 
@@ -40,10 +40,16 @@ class Watcher:
     def run(self, stop: Flag) -> None:
         """Watch until `stop` is set."""
         for member in cycle(self.route):
-            if member not in self._members.down:
-                self._visit(member, stop)
+            self._take_turn(member, stop)
             if stop.wait(RETRY_S):
                 return
+
+    def _take_turn(self, member: Endpoint, stop: Flag) -> None:
+        if member not in self._members.down:
+            self._visit(member, stop)
+
+    def _should_leave(self, _silent_s: float, has_stayed: bool, /) -> bool:
+        return len(self.route) > 1 and (has_stayed or self.member in self._members.down)
 
     def _visit(self, member: Endpoint, stop: Flag) -> None:
         self.member = member
@@ -61,19 +67,23 @@ class Watcher:
         """Receive the responses of one watch, until it is time to leave it. Raises Failed."""
         workload = self._workload
         self._send(member, stream, {"create_request": workload.keys | {"start_revision": self.next_revision, "prev_kv": True}})
-        opened = request_due = time.monotonic()
+        opened = heard = request_due = time.monotonic()
+        is_confirmed = False
         while not stop.is_set():
             resp = stream.receive(IDLE_S)
+            now = time.monotonic()
             if resp is not None:
-                self._take(resp)
+                heard = now
+                is_confirmed |= bool(resp.get("created"))
+                if is_confirmed or not _is_progress(resp):  # An earlier notification is for the stream's other watches.
+                    self._take(resp)
                 if resp.get("canceled"):
                     return
-            now = time.monotonic()
             if (workload.progress is Progress.OFTEN and now >= request_due) or (workload.progress and resp is None):
                 self._send(member, stream, {"progress_request": {}})
                 request_due = now + IDLE_S
             has_stayed = bool(resp and resp.get("events")) and now - opened > workload.stay_s
-            if len(self.route) > 1 and (has_stayed or member in self._members.down):
+            if self._should_leave(now - heard, has_stayed):
                 return
 
     def _take(self, resp: JSON) -> None:
@@ -81,9 +91,37 @@ class Watcher:
         for event in resp.get("events", ()):
             self.next_revision = event["kv"].get("mod_revision", 0) + 1
         self.next_revision = max(self.next_revision, resp.get("compact_revision", 0))
-        is_progress = not (resp.get("events") or resp.get("created") or resp.get("canceled"))
-        self.reached = max(self.reached, self.next_revision - 1, resp.get("header", {}).get("revision", 0) if is_progress else 0)
+        progress = resp.get("header", {}).get("revision", 0) if _is_progress(resp) else 0
+        self.reached = max(self.reached, self.next_revision - 1, progress)
 
     def _send(self, member: Endpoint, stream: Stream, req: JSON) -> None:
         self._log.write("watch_request", self._actor, member=member.name, req=req)
         stream.send(req)
+
+
+class WatcherAhead(Watcher):
+    """While its member is down, it watches there from the latest change that any client has seen, again and again.
+
+    kube-apiserver lists at one member, and watches at another from the revision of that list. So a member that comes back gets a
+    watch from a revision that it has not reached, and requests for its progress. It must neither deliver the older events with
+    which it catches up, nor report progress to them, since etcd's client would resume from there.
+    """
+
+    def __init__(
+        self, actor: str, member: Endpoint, members: Members, workload: Workload, log: Log, get_changed: Callable[[], int]
+    ) -> None:
+        super().__init__(actor, (member,), members, workload, log)
+        self._get_changed = get_changed
+
+    def _take_turn(self, member: Endpoint, stop: Flag) -> None:
+        self.next_revision = max(self.next_revision, self._get_changed() + 1)
+        self.reached = max(self.reached, self.next_revision - 1)
+        self._visit(member, stop)
+
+    def _should_leave(self, silent_s: float, _has_stayed: bool, /) -> bool:
+        # A member that has confirmed the watch may be catching up, although it responds to no read yet.
+        return self.member in self._members.down and silent_s > self._workload.stay_s
+
+
+def _is_progress(resp: JSON) -> bool:
+    return not (resp.get("events") or resp.get("created") or resp.get("canceled"))

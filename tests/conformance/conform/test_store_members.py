@@ -9,6 +9,7 @@ import json
 import re
 import signal
 import time
+from contextlib import contextmanager
 from functools import partial
 from types import SimpleNamespace
 
@@ -22,7 +23,7 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, progress, result
 from kubeproof.conformance.conform.store.needs import SPANS
 from kubeproof.conformance.conform.store.probe import COMPACTED, FUTURE
-from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, members, shared
+from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, members, shared, workload
 from kubeproof.conformance.record.etcd.client import UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.custom_faults import Fault
 from kubeproof.conformance.report.together import format_plain_text
@@ -34,8 +35,9 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.etcd.histories import run
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd
+from kubeproof.impl.store.records import Event, EventType, KeyValue
 from tests.conformance.conform import store_faults
-from tests.conformance.conform.store_faults import Proxy, is_put, with_put
+from tests.conformance.conform.store_faults import Proxy, ProxyStream, is_put, with_put
 from tests.conformance.conform.test_store import EVERYTHING, serving
 from tests.sampling import sample, sample_first
 
@@ -43,6 +45,7 @@ OUT_OF_RANGE = 11
 URLS = "http://first,http://second"
 OUTAGE = "touch down; until [ -e noticed ]; do sleep 0.05; done; sleep 0.3; touch back; rm down noticed"
 UNTIL_SHOWN = f"{OUTAGE}; until [ -e shown ]; do sleep 0.05; done"
+DOWN_UNTIL_SHOWN = "touch down; until [ -e shown ]; do sleep 0.05; done; rm down"
 
 
 class Member(Proxy):
@@ -102,6 +105,7 @@ def connect(address, tmp_path, monkeypatch):
     monkeypatch.setattr(concurrency, "REQUESTS", 30)
     monkeypatch.setattr(concurrency, "RACES", 3)
     monkeypatch.setattr(compaction, "RETAINED", 4)
+    monkeypatch.setattr(compaction, "CYCLES", 2)
 
     def connect(second, first=Proxy):
         state = SimpleNamespace(fault_number=0, first_revision=0, shown=0)
@@ -455,6 +459,96 @@ def test_damage_to_what_was_written_before_a_fault_is_found(check, bug):
     assert re.fullmatch(f"{bug.row}: .*across a fault", key)
     assert checked.message.startswith("after the fault outage, at http://second: ")
     assert not checked.details.faults[0].survived
+
+
+class InterruptedCompaction(Member):
+    """Applies each compaction under the fault, but its response is lost."""
+
+    excess = 0
+
+    def call(self, request):
+        if isinstance(request, etcd.CompactionRequest) and not request.physical:
+            self.forward(etcd.PutRequest(b"/other"))  # The next revision must exist.
+            self.forward(request._replace(revision=request.revision + self.excess))
+            self.show(times=2)
+            raise Failed(UNAVAILABLE, "connection reset")
+        return Proxy.call(self, request)
+
+
+class InterruptedCompactionGoesTooFar(InterruptedCompaction):
+    excess = 1
+
+
+@pytest.mark.parametrize(("member", "verdict"), [(InterruptedCompaction, "holds"), (InterruptedCompactionGoesTooFar, "violated")])
+def test_compactions_go_on_under_a_fault(check, monkeypatch, member, verdict):
+    monkeypatch.setattr(load, "CHORE_S", 0.01)
+    checked = check(member, "compacted_reads", "until [ -e shown ]; do sleep 0.05; done", member)
+    assert checked.details["properties"] == {"compacted_reads": verdict}, checked.message
+
+
+class CatchingUp(Member):
+    """While it is down, its old watches are silent, and it is behind the start of new ones."""
+
+    @contextmanager
+    def watch(self):
+        with Client.watch(self) as stream:
+            yield (
+                BehindStream(self, stream) if (self.folder / "noticed").exists() and self.is_down else PausedStream(self, stream)
+            )
+
+    @property
+    def is_down(self):
+        return (self.folder / "down").exists()
+
+    def idle(self, _stream):
+        pass
+
+    def catch_up(self, _prefix, start):
+        """Return the first response to a watch from a revision."""
+        return etcd.WatchResponse(etcd.ResponseHeader(start - 1))
+
+
+class ProgressBeforeStart(CatchingUp):
+    def catch_up(self, prefix, start):
+        return super().catch_up(prefix, start - 1)
+
+
+class EventBeforeStart(CatchingUp):
+    def catch_up(self, prefix, start):
+        event = Event(EventType.DELETE, KeyValue(f"{prefix}hot/0".encode(), mod_revision=start - 1))
+        return super().catch_up(prefix, start)._replace(events=(event,))
+
+
+class PausedStream(ProxyStream):
+    def receive_message(self, limit_s):
+        return time.sleep(0.01) if self.proxy.is_down else super().receive_message(limit_s)
+
+
+class BehindStream(ProxyStream):
+    is_catching_up = False
+
+    def send(self, req):
+        self.create = req.get("create_request") or self.create
+        super().send(req)
+
+    def receive_message(self, limit_s):
+        if self.is_catching_up:
+            self.is_catching_up = False
+            self.proxy.show()
+            return self.proxy.catch_up(self.create["key"], self.create["start_revision"])
+        response = super().receive_message(limit_s)
+        self.is_catching_up = bool(response and response.created)
+        return response
+
+
+@pytest.mark.parametrize(
+    ("member", "need"), [(CatchingUp, None), (ProgressBeforeStart, "progress_in_order"), (EventBeforeStart, "watch_events")]
+)
+def test_a_member_that_is_behind_gets_a_watch_from_a_later_revision(check, monkeypatch, member, need):
+    monkeypatch.setattr(workload, "STAY_S", 0.05)
+    checked = check(member, "create", DOWN_UNTIL_SHOWN)
+    assert checked.details["properties"][need or "create"] == ("violated" if need else "holds"), checked.message
+    assert checked.details.faults[0].survived == (need is None)
 
 
 class CountsAfterRestart(Member):
