@@ -13,9 +13,7 @@ AFTER_RANDOM_WALKS = "search a small size exhaustively, since random steps can o
 
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "step", "cache_lag_s", "local_steps"})
 """Integers in the details of a result that are not amounts, or only measure the engine's cache."""
-_STATISTICS = frozenset(
-    {"assumptions", "generated", "depth", "outside", "ends", "delivered", "revision", "held_calls", "runs", "skipped_lines"}
-)
+_STATISTICS = frozenset({"assumptions", "generated", "depth", "outside", "ends", "delivered", "revision", "held_calls", "runs"})
 """These describe the engine's work, and not the system."""
 _ONLY_IF_ANY = frozenset({"assumptions", "outside", "ends"})
 """A zero would say nothing, or seem to deny that other bounds have left out steps."""

@@ -1,7 +1,8 @@
 """Runs a campaign, and exits with 1 if it finds a fault: python -m tests.damage FIRST COUNT [ORIGINAL...]
 
 originals.py has the valid inputs, mutations.py damages one place of them, and trial.py runs and judges a seed.
-With a COUNT of 1, it also prints the damaged file and the whole output.
+With a COUNT of 1, it also prints the damaged file and the whole output. Run `make compiled` first: compiling a search exceeds
+the budget of a seed.
 """
 
 from __future__ import annotations

@@ -284,6 +284,8 @@ invariants:
   ready: {eventually: 'objects("databases").all(d, d.?status.?ready.orValue(true))'}
 """
 SCENARIO = "system: register\nsize: {servers: 1, clients: 2}\nexpected: holds\n"
+EXPLORE = "explore s.yaml --set servers=1 --set clients=2 --jobs 1 --out out --no-suggestions"
+"""A mutation may ask for a valid search that exceeds any budget, so the sizes are set again."""
 
 
 def _take_steps() -> int:
@@ -321,7 +323,7 @@ def _list_others() -> dict[str, Original]:
     return {
         "plan": Original(Syntax.YAML, plan, _take_steps, 0, 2),
         "definition": Original(Syntax.YAML, dict(reversed(plan.items())), _take_steps, 0, 1),
-        "scenario": Original(Syntax.YAML, {"s.yaml": SCENARIO}, "explore s.yaml --jobs 1 --out out --no-suggestions", 0, 1),
+        "scenario": Original(Syntax.YAML, {"s.yaml": SCENARIO}, EXPLORE, 0, 1),
         "interaction": Original(Syntax.TEXT, _copy(INTERACTION), f"interaction {INTERACTION.name}", 0, 2),
         "request": Original(Syntax.JSON, {"body.json": body}, _send_requests, 0),
     }

@@ -38,7 +38,9 @@ UNCOUNTED_S = 1.0
 CONNECTING = ("socket.connect", "socket.sendto", "socket.sendmsg", "socket.getaddrinfo", "socket.gethostbyname")
 STARTING = ("subprocess.Popen", "os.posix_spawn", "os.exec", "os.system")
 STORED = {"metadata", "spec", "status"}
-NAMES_DAMAGE = re.compile(r"ignored|has no effect|could not be (used|read)|not (an? )?events?|skipped|cut off|twice")
+NAMES_DAMAGE = re.compile(
+    r"ignored|has no effect|could not be (?:used|read)|not (?:an? )?events?|(?:\d+ )?skipped|cut off|twice|lack the outcome"
+)
 """The words with which a result that holds tells of a part of its input that it has not used."""
 
 
@@ -98,9 +100,14 @@ def find_fault(original: Original, mutation: Mutation, outcome: Outcome) -> Faul
     if SECRET in outcome.output:
         return Fault.LEAKED_SECRET
     has_passed = original.exit_code in (1, 2) and outcome.exit_code == 0
-    if has_passed and _is_damage(original, mutation) and not NAMES_DAMAGE.search(outcome.output):
+    if has_passed and _is_damage(original, mutation) and not _names_damage(original, outcome):
         return Fault.SILENT_PASS
     return None
+
+
+def _names_damage(original: Original, outcome: Outcome) -> bool:
+    """Whether a result says more about unused input than that of the original, which may have skipped lines, too."""
+    return bool({*NAMES_DAMAGE.findall(outcome.output)} - {*NAMES_DAMAGE.findall(run(original).output)})
 
 
 def _is_damage(original: Original, mutation: Mutation) -> bool:

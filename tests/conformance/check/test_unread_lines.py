@@ -332,3 +332,12 @@ def test_an_unread_line_is_not_quoted(tmp_path):
     assert f"{path}:11" in output
     assert "1 skipped line" in output
     assert "swordfish" not in output
+
+
+@pytest.mark.parametrize(("text", "counts"), [("", []), ("Segmentation fault\n", ["1 skipped line"])])
+def test_a_pass_counts_the_lines_that_are_no_events(tmp_path, text, counts):
+    path = tmp_path / "trace"
+    path.write_text(FACTS + text)
+    closing = run(["check", str(path)]).stdout.splitlines()[-1]
+    assert closing.startswith("passed")
+    assert re.findall(r"\d+ skipped lines?", closing) == counts
