@@ -52,6 +52,8 @@ _DATED = re.compile(r"^.{0,64}?\d\d:\d\d:\d\d[.,Z ]")
 _NO_ERROR = re.compile(r"\s|$|Flag --\S+ has been deprecated|.*:$")
 _OF_GO = re.compile(r"[a-z]+ [^{}\n]{1,1000}: [^{}\n]{1,1000}")
 """Go's errors start in lower case, and end with their cause. Those of kubectl and of a shell start otherwise."""
+_OF_AN_EXIT = re.compile(r"```|exit (?:status|code) |stream closed|.* for usage\.$")
+"""What tools and people add to the output of a process that has ended."""
 _OF_FLAGS = re.compile(r"\bflags?\b|(?<![\w-])--[a-z]")
 """A program parses its flags only while it starts."""
 _OF_CONTROL_PLANES = re.compile(r"/(?:etc|run)/kubernetes\b|/var/lib/etcd\b|\blisten tcp \S{0,64}:(?:6443|1025[79]|2379|2380)\b")
@@ -67,8 +69,8 @@ class LastWords(NamedTuple):
     text: str
     time: Time | None
     pid: str
-    is_in_short_file: bool
-    """Whether its file has only a few lines, so that nothing shows a process that runs on."""
+    is_final: bool
+    """Whether its file has only a few lines, and none of the later ones shows a process that runs on."""
 
     @property
     def is_certain(self) -> bool:
@@ -81,7 +83,8 @@ class LastWords(NamedTuple):
         if self.line > FIRST_LINES or not self.is_unattributed:
             return False
         is_suspect = is_anonymous(self.log) or has_vague_name(self.log) or bool(_OF_CONTROL_PLANES.search(self.text))
-        is_suspect |= self.is_in_short_file and not is_named_by_tool(self.log)
+        if self.is_final and not is_named_by_tool(self.log):
+            is_suspect |= bool(_PRINTED.match(self.text) or _OF_GO.fullmatch(self.text))
         if _PRINTED.match(self.text):
             return is_suspect or bool(_OF_FLAGS.search(self.text))
         return is_suspect and bool(OF_FAILURE.search(self.text) or classify_error(self.text))
@@ -143,6 +146,22 @@ def find_plain_output(text: bytes) -> tuple[int, Message] | None:
     # Go's parser of flags prints its error before the usage.
     number, stamp, error = errors[0] if errors[0][0] == 1 and b"Usage" in text else errors[-1]
     return number, _make_message(stamp, error)
+
+
+def find_final_lines(text: bytes) -> range:
+    """Return the numbers of the lines after which a short text shows no further work. A long text has none."""
+    if text.count(b"\n") > FIRST_LINES:
+        return range(0)
+    output = text.decode(errors="replace")
+    lines = output.split("\n")
+    last_work = 1
+    for number, line in enumerate(lines, 1):
+        stamped = _OF_A_CONTAINER.match(line)
+        said = (stamped[2] if stamped else line).rstrip()
+        is_echo = f"Error: {said}" in output  # Both cobra and the program may print an error.
+        if not (is_echo or _NO_ERROR.match(said) or _OF_AN_EXIT.match(said) or OF_FAILURE.search(said)):
+            last_work = number
+    return range(last_work, len(lines) + 1)
 
 
 def find_ending(text: bytes) -> Ending | None:

@@ -28,11 +28,11 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors imp
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
-    FIRST_LINES,
     LONGEST_USAGE,
     LastWords,
     UndatedCrash,
     find_ending,
+    find_final_lines,
     find_plain_output,
     find_usage,
     list_unattributed,
@@ -96,7 +96,7 @@ class _File:
     is_by_hand: bool = False
     has_headings: bool = False
     has_exit: bool = False
-    is_short: bool = False
+    final_lines: range = range(0)
     dated: Time | None = None
     dated_line: int = 0
 
@@ -137,7 +137,7 @@ class ComponentLogs:
         """Read a file, whose blocks end with a line."""
         rest = iter(blocks)
         start = [*islice(rest, 2)]
-        self._files[path] = _File(is_short=sum(block.count(b"\n") for block in start) <= FIRST_LINES)
+        self._files[path] = _File(final_lines=find_final_lines(b"".join(start)))
         self._take(path, find_records(chain(start, rest)))
         if sum(map(len, start)) < LONGEST_USAGE:
             self._read_failed_start(path, b"".join(start))
@@ -209,9 +209,8 @@ class ComponentLogs:
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
         if found and (text := quote_printed(found)):
-            self._keep_last_words(
-                LastWords(self._open_log(path, origin), line, text, time, origin.pid, self._files[path].is_short)
-            )
+            is_final = line in self._files[path].final_lines
+            self._keep_last_words(LastWords(self._open_log(path, origin), line, text, time, origin.pid, is_final))
             if found.pattern.kind is Kind.PRINTS:
                 return
         if found and found.pattern.kind in FAILURES:
