@@ -440,6 +440,43 @@ def paused_rollouts_rest(write: Write, history: History) -> Check:
     return any_of(expect(not version["spec"].get("paused"), "no rollout while paused", "one", version) for version in versions)
 
 
+@on_rollout(when=CREATES, needs=REFERENCE, source=PAGE + "#pod-template-hash-label")
+def one_replica_set_per_template(write: Write, history: History) -> Check:
+    """A Deployment creates no second ReplicaSet for a template, however often it retries, unless a name has collided.
+    Otherwise both get pods, beyond maxSurge."""
+    owner = controller(write.value)
+    if any(each.creates and each.actor != write.actor for each in history.list_recent_writes("replicasets", owner)):
+        return None  # Only the names that the controller has chosen follow from their templates.
+    twins = [
+        name(other)
+        for other in history.before.list_controlled("replicasets", owner)
+        if _are_twins(other, write.value) and not _may_have_collided(other, history)
+    ]
+    return expect(not twins, "no other ReplicaSet of its template", ", ".join(twins))
+
+
+def _are_twins(one: Object, other: Object) -> bool:
+    return controller(one) == controller(other) and make_template_key(one) == make_template_key(other)
+
+
+def _may_have_collided(replica_set: Object, history: History) -> bool:
+    """Whether a Deployment that has not observed its ReplicaSet may have a reason to give that template another name."""
+    namesakes = history.list_namesakes("replicasets", (namespace(replica_set), name(replica_set)))
+    if not all(_are_twins(namesake, replica_set) for namesake in namesakes):
+        return True
+    # While the ReplicaSet has the name of the present template, nothing else can collide with that.
+    counts = {
+        get_status_count(deployment, "collisionCount")
+        for state in history.iter_recent_states("deployments", "replicasets")
+        if (deployment := state.get_by_uid("deployments", controller(replica_set)))
+        and (
+            make_template_key(deployment) != make_template_key(replica_set)
+            or not state.get_by_uid("replicasets", uid(replica_set))
+        )
+    }
+    return len(counts) > 1
+
+
 @on_rollout(source=PAGE + "#min-ready-seconds")
 def new_pods_wait_as_specified(write: Write, history: History) -> Check:
     """The ReplicaSet of a Deployment's template gets its minReadySeconds, by which pods count as available. Otherwise a rollout

@@ -199,6 +199,45 @@ def test_a_new_replica_set_follows_its_deployment(cluster, spec, rule):
     assert [*create_new(cluster, web, 1)] == [rule]
 
 
+def collide(cluster, web):
+    cluster.update(DEPLOYER, web, status={"collisionCount": 1})
+
+
+def collide_for_another_template(cluster, web):
+    cluster.update("admin", web, spec={"template": template("other")})
+    collide(cluster, web)
+    cluster.update("admin", web, spec={"template": template("new")})
+
+
+def orphan_and_adopt(cluster, web):
+    new = cluster.last
+    cluster.update("admin", new, metadata={"ownerReferences": []})
+    collide(cluster, web)
+    cluster.update(DEPLOYER, new, metadata={"ownerReferences": [reference_to(web)]})
+
+
+@pytest.mark.parametrize(
+    ("steps", "is_allowed"),
+    [
+        ([], True),
+        (["create"], False),
+        (["create", collide], False),
+        ([collide, "create"], True),
+        (["create", collide_for_another_template], True),
+        (["create", orphan_and_adopt], True),
+        ([lambda cluster, web: cluster.put("replicasets", "own", web, spec={"template": template("new")})], True),
+    ],
+)
+def test_only_a_name_that_may_be_taken_excuses_a_second_replica_set(cluster, steps, is_allowed):
+    web, _ = begin_rollout(cluster)
+    cluster.settle()
+    for step in steps:
+        create_new(cluster, web, 1) if step == "create" else step(cluster, web)
+    cluster.create(DEPLOYER, "replicasets", "again", web, spec={"template": template("new")})
+    write = Write(DEPLOYER, "replicasets", None, cluster.last)
+    assert is_violated(replicas.one_replica_set_per_template.holds(write, cluster.history)) != is_allowed
+
+
 @pytest.mark.parametrize("is_paused", [True, False])
 def test_only_a_paused_rollout_may_stay_incomplete(cluster, is_paused):
     begin_rollout(cluster, paused=is_paused)
