@@ -33,6 +33,11 @@ Address = Sequence[str] | Balancer
 Shown = Callable[[Request, Events], object]
 
 
+def get_collection(watch: Request) -> str:
+    """Return the plural of the kind that a request watches."""
+    return watch.path.rpartition("/")[2]
+
+
 class RemoteWatch:
     """A watch at a server that is elsewhere (impl/apiserver/watch.py, Watch)."""
 
@@ -83,6 +88,16 @@ class Connection:
     def is_backing_off(self) -> bool:
         """Whether a watch has broken, and its informer still waits before it opens the next one."""
         return bool(self._ending)
+
+    @property
+    def is_holding(self) -> bool:
+        """Whether events have arrived that still wait, because their collection is late."""
+        return bool(self._held)
+
+    @property
+    def watched(self) -> set[str]:
+        """The collections that it watches."""
+        return {get_collection(request) for request, _ in self._watches.values()}
 
     def send(self, request: Request, then: Callable[[Response], object], timeout_s: float = TIMEOUT_S) -> None:
         """Send a request. `then` is called with the response, or with NO_ANSWER."""
@@ -168,7 +183,7 @@ class Connection:
     def _hold(self, message: Events) -> None:
         """Take the events of a watch, when those before them were taken and its collection is not late any more."""
         request, _ = self._watches.get(message.number, (None, None))
-        wait = self.late_until.get(request.path.rpartition("/")[2], 0.0) - self._process.machine.now if request else 0.0
+        wait = self.late_until.get(get_collection(request), 0.0) - self._process.machine.now if request else 0.0
         if message.number in self._held:
             self._held[message.number].append(message)
         elif wait > 0:

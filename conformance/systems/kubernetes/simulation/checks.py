@@ -104,6 +104,12 @@ class CheckedCluster:
         """All committed writes. The `process` of each is the name of its sender, or "" for an API server's own."""
         return self._commits.writes
 
+    @property
+    def is_violated(self) -> bool:
+        """Whether a check during the run has found something that no hazard explains."""
+        findings = (*self._findings.values(), *self._following.conclude().findings)
+        return bool(self.safety.violations) or any(not finding.excuse for finding in findings)
+
     def mark(self) -> None:
         """Let `judge` skip the trace so far, which the caller has checked or does not care about."""
         self.recording.mark()

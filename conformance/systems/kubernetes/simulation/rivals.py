@@ -12,12 +12,14 @@ from functools import partial
 from typing import ClassVar
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, create
+from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, create, merge
 from kubeproof.impl.control_plane.cluster import Cluster
 from kubeproof.impl.control_plane.manifests import alone, pod_spec, replicated
-from kubeproof.impl.control_plane.workloads.rivals import Clients, annotate, make_pod, send
+from kubeproof.impl.control_plane.workloads.rivals import Clients, Script, annotate, make_pod, send
 
 NAME = "web"
+MOST_OF_A_NODE = "3"
+"""The CPUs of a pod beside which no other pod of a workload fits."""
 
 
 class Rivals(Clients, ABC):
@@ -86,4 +88,29 @@ class Rollout(Rivals):
         )
 
 
-WORKLOADS: dict[str, type[Rivals]] = {"binding": Binding, "creation": Creation, "rollout": Rollout}
+class Scaling(Rivals):
+    """A leader decides rightly only if it knows the pods that exist, which its successor has from a list alone.
+
+    The pods prefer a node that is nearly full. Among equal nodes, a scheduler that has forgotten pods could be right by luck.
+    """
+
+    sentence = "a user scales a Deployment up whose pods prefer a node without room, and each API server is read"
+
+    def __init__(self, cluster: Cluster) -> None:
+        super().__init__(cluster)
+        self.run("owner", 0, self._prepare(cluster.nodes[0].name))
+
+    def start(self) -> None:
+        """Ask for a second pod."""
+        path = DEPLOYMENTS.path("default", NAME)
+        self._change(merge(path, {"spec": {"replicas": 2}}), path)
+
+    @staticmethod
+    def _prepare(node: str) -> Script:
+        yield create(PODS.path("default"), {"metadata": {"name": "large"}, "spec": pod_spec(MOST_OF_A_NODE) | {"nodeName": node}})
+        preference = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
+        affinity = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "preference": preference}]}
+        yield create(DEPLOYMENTS.path("default"), replicated(NAME, 1, pod_spec() | {"affinity": {"nodeAffinity": affinity}}))
+
+
+WORKLOADS: dict[str, type[Rivals]] = {"binding": Binding, "creation": Creation, "rollout": Rollout, "scaling": Scaling}

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation.checks import MEMBERS_RUN, CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
-from kubeproof.conformance.systems.kubernetes.sweep.faults import LASTS_MS, Fault, inject, list_victims
+from kubeproof.conformance.systems.kubernetes.sweep.faults import LASTS_MS, Fault, delay_collection, inject, list_victims
 from kubeproof.conformance.systems.kubernetes.sweep.moments import Survey
 from kubeproof.conformance.systems.kubernetes.sweep.plan import Plan
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
@@ -109,7 +109,7 @@ class Branch:
 
     def survey(self, limits: Limits) -> tuple[Ending, list[Fault]]:
         """Start and finish without a fault. Also return the planned faults of the moments before the cluster is at rest."""
-        survey = Survey(self.cluster, self.plan.moments)
+        survey = Survey(self.cluster, self.checked.writes, self.plan.moments)
         faults: list[tuple[int, Fault]] = []
         self.start()
         self.before_event = lambda: faults.extend((self.world.now_ms, fault) for fault in survey.list_faults(self.moment))
@@ -122,12 +122,15 @@ class Branch:
         findings: list[AnyFinding] = []
         try:
             if fault:
-                self._suffer(fault)
+                if fault.late_collection:
+                    delay_collection(self.cluster, fault)
+                self._suffer(fault.cause)
             findings += self._come_to_rest()
         except RaftPanic as panic:
             findings.append(Finding(MEMBERS_RUN, f"the Raft library of a member of etcd panics: {panic}"))
         account = self.checked.judge(limits)
-        account.checked.append(CONVERGENCE)
+        if not self.checked.is_violated:
+            account.checked.append(CONVERGENCE)
         account.findings = [*map(_omit_line, account.findings), *findings]
         changes = [write for write in self.list_writes() if not is_renewal(write)]
         return Ending(account, self._find_outcome(changes), (len(changes), self.world.now_ms - self._start_ms))
@@ -154,7 +157,8 @@ class Branch:
             heal()
 
     def _come_to_rest(self) -> Iterator[AnyFinding]:
-        if not (self._is_ready and self._run_until(lambda: not self._explain_activity())):
+        # After a violation a cluster may write for ever, as when a kubelet rejects each replacement of a pod.
+        if not (self._is_ready and self._run_until(lambda: self.checked.is_violated or not self._explain_activity())):
             reason = self._explain_activity() or "it was late even before the workload"
             yield Finding(CONVERGENCE, f"the cluster does not come to rest: {reason}")
 
@@ -184,7 +188,7 @@ class Branch:
     def _explain_activity(self) -> str:
         """Return why the cluster is not quiet, or nothing if it is. The cheap reasons come first."""
         for client in (*self.cluster.components, *self.cluster.kubelets):
-            if client.connection and client.connection.is_backing_off:
+            if client.connection and (client.connection.is_backing_off or client.connection.is_holding):
                 self._backed_off_ms = self.world.now_ms
         # A component may act on what its new watch shows, so it gets the time for that.
         if self.world.now_ms - self._backed_off_ms <= REST_MS:

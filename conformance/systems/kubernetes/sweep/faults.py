@@ -7,7 +7,9 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.control_plane.cluster import Cluster
+from kubeproof.impl.control_plane.connection import get_collection
 from kubeproof.impl.control_plane.machine import Machine, Process
+from kubeproof.impl.control_plane.messages import Call
 from kubeproof.impl.control_plane.operations import turn_off, turn_on
 
 CRASH = "crash"
@@ -17,13 +19,22 @@ MACHINE_LOSS = "machine_loss"
 COLD_START = "cold_start"
 LOST_MESSAGE = "lost_message"
 LATE_MESSAGE = "late_message"
-KINDS = (CRASH, PAUSE, PARTITION, MACHINE_LOSS, COLD_START, LOST_MESSAGE, LATE_MESSAGE)
+LATE_LIST = "late_list"
+LATE_WATCH = "late_watch"
+KINDS = (CRASH, PAUSE, PARTITION, MACHINE_LOSS, COLD_START, LOST_MESSAGE, LATE_MESSAGE, LATE_LIST, LATE_WATCH)
+BEGINS_AS = {LATE_LIST: CRASH, LATE_WATCH: LOST_MESSAGE}
+"""These faults make a leader or its successor open its watches anew, and let that of one collection deliver last.
+
+Real informers sync independently. Here one connection keeps the order of their lists, and the same jitter that of their retries.
+"""
 OF_PROCESSES = (CRASH, PAUSE, PARTITION)
 OF_MACHINES = (MACHINE_LOSS, PAUSE, PARTITION)
 OF_MESSAGES = (LOST_MESSAGE, LATE_MESSAGE)
 RESTART_MS = 500
 LATE_MS = 100
 """That is the time for several writes, so these overtake a late message."""
+LATE_COLLECTION_MS = 1500
+"""Informers reopen their watches within 800 ms of each other, and the component needs time to act on the earlier ones."""
 LASTS_MS = {CRASH: RESTART_MS, COLD_START: RESTART_MS, LOST_MESSAGE: 0, LATE_MESSAGE: LATE_MS}
 """The other faults last until the rest of the cluster has taken over."""
 
@@ -37,7 +48,17 @@ class Fault(NamedTuple):
     """The number of events between the start of the workload and the fault."""
     kind: str
     target: str = ""
-    """The name of a process or a machine. The fault of a message hits the one that arrives next."""
+    """The name of a process or a machine, or LEADER/COLLECTION. The fault of a message hits the one that arrives next."""
+
+    @property
+    def cause(self) -> Fault:
+        """The fault without its late collection."""
+        return Fault(self.moment, BEGINS_AS.get(self.kind, self.kind), self.target.partition("/")[0])
+
+    @property
+    def late_collection(self) -> str:
+        """The collection whose next watch is late, or ""."""
+        return self.target.partition("/")[2]
 
 
 def list_processes(cluster: Cluster) -> list[Process]:
@@ -86,6 +107,20 @@ def inject(cluster: Cluster, fault: Fault) -> list[Heal]:
     for machine in machines:
         turn_off(cluster, machine)
     return [partial(turn_on, cluster, machine) for machine in machines]
+
+
+def delay_collection(cluster: Cluster, fault: Fault) -> None:
+    """Delay the watches of a fault's late collection that its leader, or a successor, opens from now on."""
+    [lease] = [each.lease for each in cluster.components if each.name == fault.cause.target]
+    candidates = {each.name: each for each in cluster.components if each.lease == lease}
+
+    def take_message(sender: str, _receiver: str, message: object) -> None:
+        if sender in candidates and isinstance(message, Call) and message.request.is_set("watch"):
+            candidate, collection = candidates[sender], get_collection(message.request)
+            if candidate.connection and collection == fault.late_collection:
+                candidate.connection.late_until[collection] = candidate.machine.now + LATE_COLLECTION_MS / 1000
+
+    cluster.connections.taps.append(take_message)
 
 
 def _cut_off(cluster: Cluster, victims: list[Process]) -> list[Heal]:

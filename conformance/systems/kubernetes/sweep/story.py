@@ -35,6 +35,10 @@ BEGINNINGS = {
     faults.LOST_MESSAGE: "{} is lost",
     faults.LATE_MESSAGE: f"{{}} is delayed by {faults.LATE_MS} ms",
 }
+DELAYS = {
+    faults.LATE_LIST: f"; the list of {{}} will reach the next leader {faults.LATE_COLLECTION_MS / 1000} s late",
+    faults.LATE_WATCH: f"; the next watch of {{}} will begin {faults.LATE_COLLECTION_MS / 1000} s late",
+}
 ENDS = {
     faults.CRASH: "{} restarts",
     faults.PAUSE: "{} resumes",
@@ -109,18 +113,21 @@ class _Narrator:
 
     def tell_fault(self, fault: Fault) -> None:
         """Tell a fault that is about to be injected, and later its end."""
-        victim = list_victims(self._cluster, fault)[0]
-        target = fault.target
+        cause = fault.cause
+        victim = list_victims(self._cluster, cause)[0]
+        target = cause.target
         arrival = self._cluster.network.find_arrival()
-        if arrival and fault.kind in faults.OF_MESSAGES:
+        if arrival and cause.kind in faults.OF_MESSAGES:
             sender = find_process(self._cluster, arrival.sender)
             target = f"{_name_message(arrival.message)} from {_name_process(sender)} to {_name_process(victim)}"
-        sentence = BEGINNINGS[fault.kind].format(target)
-        if arrival and fault.kind == faults.LOST_MESSAGE and not isinstance(arrival.sender, int):
+        sentence = BEGINNINGS[cause.kind].format(target)
+        if arrival and cause.kind == faults.LOST_MESSAGE and not isinstance(arrival.sender, int):
             sentence += ", and their connection breaks"
+        if fault.late_collection:
+            sentence += DELAYS[fault.kind].format(fault.late_collection)
         self._add(victim, fault.kind, sentence)
-        if fault.kind in ENDS:
-            self._branch.after_healing = lambda: self._add(victim, RECOVERY, ENDS[fault.kind].format(target))
+        if cause.kind in ENDS:
+            self._branch.after_healing = lambda: self._add(victim, RECOVERY, ENDS[cause.kind].format(target))
 
     def _take_request(self, _sender: str, _receiver: str, message: object) -> None:
         if isinstance(message, Call):

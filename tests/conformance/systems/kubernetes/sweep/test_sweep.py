@@ -1,14 +1,16 @@
 """A sweep finds planted mistakes, passes the unchanged reference, and tells stories that can be replayed and drawn."""
 
+import csv
 import json
 import re
 from collections import Counter
 from contextlib import contextmanager
+from functools import cache
 from pathlib import Path
 
 import pytest
 
-from benchmarks.mutants.mutations import Mutation, apply
+from benchmarks.mutants.mutations import ROOT, Mutation, apply
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.cli import print_groups
@@ -19,6 +21,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.sweep import faults, search
 from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
 from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan
@@ -39,8 +42,8 @@ def _keep_runs_apart(tmp_path, monkeypatch):
 
 
 @contextmanager
-def plant(path, old, new):
-    replaced = apply(Mutation.of(f"impl/{path}", old, new))
+def plant(path, old, new, near=0):
+    replaced = apply(Mutation.of(f"impl/{path}", old, new, near))
     try:
         yield
     finally:
@@ -131,6 +134,50 @@ def test_a_planted_mistake_is_a_violation_and_its_branch_holds_without_it(name, 
     assert [finding for finding in story.findings if not finding.excuse] == []
 
 
+FAILOVER_MISTAKES = {
+    "listed-bound-pods-not-counted": (
+        ("sweep-scaling", "late_list", "kube-scheduler", "nodes", 0),
+        "scheduling",
+        "crashes; the list of nodes will reach the next leader 1.5 s late",
+    ),
+    "new-leader-works-before-sync": (
+        ("sweep-scaling", "late_list", "kube-controller-manager", "pods", -1),
+        "replicas_not_exceeded",
+        "crashes; the list of pods will reach the next leader 1.5 s late",
+    ),
+    "failed-creation-counts-as-collision": (
+        ("sweep-rollout", "late_watch", "kube-controller-manager", "replicasets", 0),
+        "one_replica_set_per_template",
+        "is lost, and their connection breaks; the next watch of replicasets will begin 1.5 s late",
+    ),
+}
+"""For rows of failover.tsv: a branch of the full job (with its position among its like), the violation, and the fault's words."""
+
+
+@cache
+def survey_scenario(name):
+    plan = make_plan(**load(name).options)
+    return plan, Branch(plan).survey(Limits())[1]
+
+
+@pytest.mark.parametrize("id_", FAILOVER_MISTAKES)
+def test_the_full_job_has_a_branch_in_which_a_leader_depends_on_its_lists(id_):
+    (scenario, kind, component, collection, position), violated, words = FAILOVER_MISTAKES[id_]
+    plan, found = survey_scenario(scenario)
+    fault = [each for each in found if each.kind == kind and re.fullmatch(rf"{component}-\d/{collection}", each.target)][position]
+    rows = csv.DictReader((ROOT / "benchmarks/mutants/failover.tsv").read_text().splitlines(), delimiter="\t")
+    [row] = [row for row in rows if row["id"] == id_]
+
+    branch = Branch(plan)
+    with plant(row["file"].removeprefix("impl/"), row["old"], row["new"], int(row["line"])):
+        findings = tell_branch(branch, fault, Limits()).findings
+    assert [finding.property for finding in findings if not finding.excuse] == [violated]
+
+    story = tell_branch(Branch(plan), fault, Limits())
+    assert story.findings == []
+    assert any(step.sentence.endswith(words) for step in story.steps)
+
+
 def test_a_cluster_that_never_reaches_its_goal_is_a_violation(monkeypatch):
     monkeypatch.setattr(Branch._run_until, "__defaults__", (10_000,))
     with plant("control_plane/operations.py", "machine.is_up = not machine.is_lost", "pass"):
@@ -213,7 +260,7 @@ def test_each_victim_and_each_message_has_its_faults():
 )
 def test_forks_in_two_workers_agree_with_branches_that_run_alone(settings, keep_faults):
     """It tries one fault of each kind on the unchanged reference."""
-    keep_faults(lambda _, found: sorted({fault.kind: fault for fault in found[: len(found) // 2]}.values()))
+    keep_faults(lambda _, found: sorted({fault.kind: fault for fault in (*found, *found[: len(found) // 2])}.values()))
     plan = make_plan(**{"workload": "binding"} | settings)
     tally = search.run_sweep(plan, Limits(), Processes(2))
     assert (tally.violation, tally.gaps) == (None, {})
@@ -251,7 +298,7 @@ def test_the_main_job_counts_the_branches_and_keeps_no_story(keep_faults, tmp_pa
     ("arguments", "problem"),
     [
         ("--faults clock_step", "fault: expected one of crash, pause"),
-        ("--workload agents", "workload: expected one of binding, creation, rollout"),
+        ("--workload agents", "workload: expected one of binding, creation, rollout, scaling"),
         ("--set nodes=1", "nodes: expected 2 to 10, got 1"),
         ("--forbid more_pods", f"forbid: expected one of {HAZARD}"),
         ("--exact", "expected no --exact or --checkpoint for a sweep"),
