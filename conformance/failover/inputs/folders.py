@@ -117,7 +117,7 @@ def _require_one_cluster(plane: Sequence[File]) -> None:
         first = identities[folder, aspect, values]
         second = identities[other_folder, other_aspect, other_values]
         is_different = aspect == other_aspect and values.isdisjoint(other_values)
-        if not first.facts.identities.isdisjoint(second.facts.identities):
+        if aspect in ("address", "name") and first.facts.identity and first.facts.identity == second.facts.identity:
             continue  # The machines of one Talos cluster may each have their own endpoint.
         if is_different and folder != other_folder and first.text.folder == second.text.folder:
             choices |= {_find_branch(first, second): first.text.folder, _find_branch(second, first): first.text.folder}
@@ -179,7 +179,7 @@ def _merge_webhooks(manifests: Sequence[Manifest]) -> list[Manifest]:
 def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], limits: Limits) -> list[str]:
     """Note each file that may change a setting, and return the others."""
     scripts = []
-    searched = [file.text.file for file in files if file.text.content and not (file.text.is_template or file.facts.recognised)]
+    searched = _list_plain_patches(files, limits)
     for file in files:
         if file.is_ordinary:
             continue
@@ -196,6 +196,14 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
     read_installations(facts, scripts)
     used = {source.file for source in facts.recognised} | {text.file for text in facts.scripts}
     return [file.text.file for file in files if file.text.file not in used]
+
+
+def _list_plain_patches(files: Sequence[File], limits: Limits) -> list[str]:
+    """Return the files that a script may give to Talos, if they hide no value and have nothing that a reader takes."""
+    commands = "".join(file.text.content for file in files if "talosctl" in file.text.content)
+    named = [file.text for file in files if os.path.basename(file.text.file) in commands and not file.facts.recognised]
+    legible = [text for text in named if text.content and not text.is_template and "ENC[" not in text.content]
+    return [text.file for text in legible if is_parsable(text, limits)]
 
 
 def _describe_selection(plane: Sequence[File], ignored: Sequence[str], untimed: Sequence[File]) -> list[str]:

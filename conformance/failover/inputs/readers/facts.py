@@ -188,8 +188,8 @@ class Facts:
     """A file of k3s that names no datastore, and so allows only one server."""
     founder: str | None = None
     """The named server of k3s that starts a new cluster."""
-    identities: set[str] = field(default_factory=set, repr=False)
-    """The id and the certificate authority of a Talos cluster, which all of its machines share. They are never printed."""
+    identity: str = field(default="", repr=False)
+    """The id of a Talos cluster, or else its certificate authority. All of its machines share it. It is never printed."""
     flag_sets: list[FlagSet] = field(default_factory=list)
     api_addresses: list[Setting] = field(default_factory=list)
     """The hosts that clients are told to use. An empty one is the first control-plane node."""

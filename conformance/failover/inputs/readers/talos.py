@@ -46,8 +46,8 @@ DECISIVE_PATH = re.compile(
     r"|(^|machine|cluster|type|features|network|kubelet|etcd|apiServer|controllerManager|nodeLabels)$"
 )
 """A patch that deletes such a part, or a whole document, could change a failover."""
-GENERATED = re.compile(r"(?=.*[a-z])(?=.*[A-Z])[A-Za-z0-9+/_-]{43,}={0,2}")
-"""At least 32 bytes in base64, as `talosctl gen secrets` writes them. Different clusters may share a placeholder."""
+GENERATED = re.compile(r"(?=.*[a-z])(?=.*[A-Z])(?:[A-Za-z0-9+/_-]{43}=|[A-Za-z0-9+/]{400,}={0,2})")
+"""An id of 32 bytes or a whole certificate, in base64. Different clusters may share a placeholder."""
 _COMPONENT: dict[str, Shape] = {"image": SCALAR, "enabled": SWITCH, "env": ENTRIES, "extraArgs": ENTRIES}
 _SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
 _LINK: dict[str, Shape] = {"addresses": [SCALAR], "vip": {"ip": SCALAR}}
@@ -126,7 +126,8 @@ def _read_configuration(facts: Facts, document: Field) -> None:
         facts.add_gap(ENCRYPTED, f"the configuration at {document.source}, {shapes.IS_ENCRYPTED}")
         return
     shapes.check(facts, document, CONFIGURATION_SHAPE)
-    facts.identities.update(filter(GENERATED.fullmatch, (cluster.get("id").text, cluster.get("ca", "crt").text)))
+    identities = filter(GENERATED.fullmatch, (cluster.get("id").text, cluster.get("ca", "crt").text))
+    facts.identity = next(identities, facts.identity)
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))
     machine = Machine(own.get("network", "hostname").text, document.source, {KUBELET})
     _read_interfaces(facts, own.get("network", "interfaces"), machine)

@@ -27,6 +27,7 @@ nodes:
 """
 PATCHED = f'{TALCONFIG}patches: ["@./patches/etcd.yaml"]\n'
 SLOW_ETCD = "cluster: {etcd: {extraArgs: {election-timeout: 3000}}}"
+TALOS_ID = "aB" * 21 + "c="
 SOPS = "ENC[AES256_GCM,data:AA==]"
 WEB = json.dumps(make_workload())
 
@@ -246,33 +247,45 @@ def test_an_encrypted_machine_is_one_gap_and_changes_no_setting(name):
     [
         ("patches/name.yaml", "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: m1", False),
         ("patches/name.yaml", "{{ include }}", True),
+        ("patches/name.yaml", json.dumps({"data": SOPS, "sops": {}}), True),
+        ("patches/name.yaml", "- op: remove\n  path: [", True),
         ("elsewhere/name.yaml", "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: m1", True),
     ],
-    ids=["without a setting", "template", "missing"],
+    ids=["without a setting", "template", "encrypted", "broken", "missing"],
 )
 def test_the_patch_that_a_script_gives_to_talos_is_looked_up(path, patch, is_gap):
     script = "talosctl apply-config --config-patch @patches/name.yaml"
     assert bool(list_gaps(read({"talconfig.yaml": TALCONFIG, "apply.sh": script, path: patch}))) == is_gap
 
 
-def make_talos_nodes(*ids):
+def make_talos_nodes(*ids, authority):
     return {
         f"m{number}/machine.yaml": f"machine: {{type: controlplane, network: {{hostname: m{number}, "
         f"interfaces: [{{addresses: [192.0.2.{number}/24]}}]}}}}\n"
-        f"cluster: {{id: '{id_}', controlPlane: {{endpoint: 'https://192.0.2.{number}:6443'}}}}"
+        f"cluster: {{id: '{id_}', ca: {{crt: '{authority}'}}, controlPlane: {{endpoint: 'https://192.0.2.{number}:6443'}}}}"
         for number, id_ in enumerate(ids, 1)
     }
 
 
-def test_the_machines_of_one_talos_cluster_may_have_their_own_folders_and_endpoints():
-    plane = read(make_talos_nodes(*["aB" * 22] * 3)).plane
+@pytest.mark.parametrize(("id_", "authority"), [(TALOS_ID, ""), ("", "aB" * 300)], ids=["id", "authority"])
+def test_the_machines_of_one_talos_cluster_may_have_their_own_folders_and_endpoints(id_, authority):
+    plane = read(make_talos_nodes(id_, id_, id_, authority=authority)).plane
     assert (plane.list_hosts(ETCD), plane.endpoint.kind) == (["m1", "m2", "m3"], "single")
 
 
-@pytest.mark.parametrize("ids", [("aB" * 22, "cD" * 22), ("", ""), ("REDACTED",) * 2, ("x" * 44,) * 2], ids=range(4))
-def test_only_a_real_id_joins_talos_machines_with_different_endpoints(ids):
+@pytest.mark.parametrize(
+    ("ids", "authority"),
+    [
+        ((TALOS_ID, TALOS_ID.swapcase()), "aB" * 300),
+        (("", ""), "aB" * 24),
+        (("REPLACE_this_with_the_id_from_the_file_of_your_secrets",) * 2, ""),
+        (("x" * 43 + "=",) * 2, ""),
+    ],
+    ids=["shared authority", "shortened authority", "placeholder", "redacted"],
+)
+def test_only_a_real_id_joins_talos_machines_with_different_endpoints(ids, authority):
     with pytest.raises(InvalidInput, match="or each of them if they belong to one cluster"):
-        read(make_talos_nodes(*ids))
+        read(make_talos_nodes(*ids, authority=authority))
     assert read({}, "repo/m1", "repo/m2").plane
 
 
