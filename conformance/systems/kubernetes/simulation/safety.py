@@ -88,7 +88,9 @@ class Safety:
         """Note on whose behalf an API server tries to change a key."""
         for compare, change in zip(transaction.compare, transaction.success, strict=False):
             value = change.value if isinstance(change, PutRequest) else b""
-            self._proposals.setdefault((compare.key, compare.mod_revision, value), []).append(call.request)
+            requests = self._proposals.setdefault((compare.key, compare.mod_revision, value), [])
+            if all(request is not call.request for request in requests):  # A repeated comparison succeeds at most once.
+                requests.append(call.request)
         if self._is_former_leader(call.sender):
             self.unknown.append(call.request)
 

@@ -194,6 +194,25 @@ def test_a_mistake_is_found_in_a_run_that_is_right_without_it(name, plant):
     assert property_ in [found.property for found in run(workload, fault) if found.excuse is None]
 
 
+def test_a_transaction_that_is_lost_and_repeated_takes_effect_once(plant):
+    sent = []
+
+    def lose_first_transaction(cluster):
+        def take(sender, receiver, message):
+            if isinstance(message, StoreCall) and isinstance(message.request, TxnRequest):
+                if message.request.compare[0].key.startswith(b"/registry/deployments"):
+                    sent.append(message.request)
+                    if len(sent) == 1:
+                        cluster.connections.reset(sender, receiver)
+
+        cluster.connections.taps.append(take)
+        return 0
+
+    plant(API_SERVER, "answer = error", "answer = yield asked")
+    assert run("scaling", lose_first_transaction) == []
+    assert sent[0] is sent[1]
+
+
 def test_the_delayed_creation_of_a_former_leader_is_a_hazard_with_its_cause():
     findings = run("creation", pause_server_of_creation)
     assert all(found.excuse for found in findings)
