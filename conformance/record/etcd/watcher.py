@@ -75,7 +75,7 @@ class Watcher:
             if resp is not None:
                 heard = now
                 is_confirmed |= bool(resp.get("created"))
-                if is_confirmed or not _is_progress(resp):  # An earlier notification is for the stream's other watches.
+                if is_confirmed or not _is_progress(resp):  # etcd's client drops an earlier notification.
                     self._take(resp)
                 if resp.get("canceled"):
                     return

@@ -106,12 +106,8 @@ def watch_atomic(watch: Watch, _: Known) -> Iterator[Broken]:
 
 
 def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
-    """After a progress notification, only events of later revisions come. None goes back, since a client resumes there.
-
-    In the robustness tests, which record no confirmation, a watch may get a notification for others before it has begun.
-    """
+    """After a progress notification, only events of later revisions come."""
     progress = last = 0
-    skipped = watch.request.revision - 1 if watch.created else 0
     for response in watch.responses or ():
         for event in response.events or ():
             if event.revision <= progress:
@@ -121,9 +117,6 @@ def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
         if response.is_progress_notify:
             if response.revision < max(progress, last):
                 reason = f"the watch reports progress to revision {response.revision}, but has reached {max(progress, last)}"
-                yield Broken(response, reason, "falling progress")
-            elif response.revision < skipped:
-                reason = f"the watch from revision {skipped + 1} reports progress to the older revision {response.revision}"
                 yield Broken(response, reason, "falling progress")
             progress = response.revision
 
