@@ -28,6 +28,7 @@ from kubeproof.conformance.failover.inputs.readers import (
     kubeadm,
     members,
     talos,
+    talos_kinds,
 )
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
@@ -353,7 +354,7 @@ class _Discovery:
                     facts.add_gap(
                         manifest.name, f"the {manifest} at {document.source}, which may run a part of the control plane"
                     )
-        return installers.read_object(facts, document, is_custom=is_custom(manifest))
+        return installers.read_object(facts, document, is_custom=is_custom(manifest) and not talos_kinds.is_talos(document))
 
 
 def _starts_as_balancer(text: Text) -> bool:

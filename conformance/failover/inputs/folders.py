@@ -19,7 +19,15 @@ from kubeproof.conformance.failover.inputs.readers.provisioning import list_inst
 from kubeproof.conformance.failover.inputs.readers.scripts import Script, read_installations
 from kubeproof.conformance.failover.inputs.readers.texts import Text
 from kubeproof.conformance.failover.inputs.records import Source
-from kubeproof.conformance.failover.inputs.roles import File, Role, assess, drop_unused_patches, identify, is_parsable
+from kubeproof.conformance.failover.inputs.roles import (
+    File,
+    Role,
+    assess,
+    drop_unused_patches,
+    identify,
+    is_parsable,
+    join_talos_scripts,
+)
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -200,7 +208,7 @@ def _read_scripts(facts: Facts, files: Sequence[File], read: Sequence[Text], lim
 
 def _list_plain_patches(files: Sequence[File], limits: Limits) -> list[str]:
     """Return the files that a script may give to Talos, if they hide no value and have nothing that a reader takes."""
-    commands = "".join(file.text.content for file in files if "talosctl" in file.text.content)
+    commands = join_talos_scripts(files)
     named = [file.text for file in files if os.path.basename(file.text.file) in commands and not file.facts.recognised]
     legible = [text for text in named if text.content and not text.is_template and "ENC[" not in text.content]
     return [text.file for text in legible if is_parsable(text, limits)]

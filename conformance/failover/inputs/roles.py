@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Sequence
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -36,6 +37,8 @@ TELLING_WORDS = (
 )
 """A manifest that a reader takes, or that may change a setting, has one of these words or such a kind."""
 KUBECONFIG = re.compile(r"^kind: Config$", re.MULTILINE)
+UNNOTED = re.compile(r"ENC\[|nodeLabels(?s:.*)kubernetes\.io/zone")
+"""What a patch of Talos may set without a trace in its facts: an encrypted document, or the zone of no particular machine."""
 TEMPLATES = (".j2", ".jinja", ".tpl", ".tmpl", ".tftpl", ".erb", ".template")
 
 
@@ -103,11 +106,17 @@ def is_parsable(text: Text, limits: Limits) -> bool:
 
 
 def drop_unused_patches(files: list[File]) -> list[File]:
-    """talhelper applies only the patches that its configuration lists, but others often lie beside them."""
+    """talhelper applies only the patches that its configuration lists, but others often lie beside them.
+
+    A script may apply one of these, perhaps to only one node. So it is kept, with its gaps, only if it sets no value.
+    """
     owners = [file for file in files if file.facts.counts and _is_talos(file)]
     listed = {os.path.realpath(patch.path) for file in owners for patch in file.facts.patches}
+    commands = join_talos_scripts(files) if owners else ""
 
     def is_unused(file: File) -> bool:
+        if os.path.basename(file.text.file) in commands and not _may_set_value(file):
+            return False
         is_patch = _is_talos(file) and not (file.facts.counts or file.facts.configured or ENCRYPTED in file.facts.gaps)
         return is_patch and os.path.realpath(file.text.file) not in listed
 
@@ -117,11 +126,25 @@ def drop_unused_patches(files: list[File]) -> list[File]:
     ]
 
 
+def join_talos_scripts(files: Sequence[File]) -> str:
+    """Return the text of all files that may give patches to Talos."""
+    return "".join(file.text.content for file in files if "talosctl" in file.text.content)
+
+
 def _could_matter(patch: Facts) -> bool:
     """Whether a patch would change a failover, if it were applied by hand."""
-    has_flags = any(is_decisive(name, flag.text) for own in patch.flag_sets for name, flag in own.flags.items())
     lacks_prism = isinstance(patch.keys.get("node-endpoint"), Value)
-    return bool(has_flags or lacks_prism or patch.elected or patch.api_addresses or patch.gaps)
+    return bool(_has_flags(patch) or lacks_prism or patch.elected or patch.api_addresses or patch.gaps)
+
+
+def _may_set_value(file: File) -> bool:
+    patch = file.facts
+    has_keys = patch.keys.keys() - {"distribution"}
+    return bool(_has_flags(patch) or has_keys or patch.elected or patch.api_addresses or UNNOTED.search(file.text.content))
+
+
+def _has_flags(patch: Facts) -> bool:
+    return any(is_decisive(name, flag.text) for own in patch.flag_sets for name, flag in own.flags.items())
 
 
 def _is_talos(file: File) -> bool:

@@ -25,8 +25,9 @@ from kubeproof.conformance.failover.inputs.flags import (
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
-from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts, FlagSet, Machine
-from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
+from kubeproof.conformance.failover.inputs.readers.facts import ENCRYPTED, Extent, Facts, FlagSet, Machine
+from kubeproof.conformance.failover.inputs.readers.shapes import IS_ENCRYPTED
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable, is_encrypted
 from kubeproof.conformance.failover.inputs.records import ETCD, Setting, Source
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.configuration import reject_key
@@ -108,6 +109,8 @@ class FlagTable:
                 self._facts.gates.append((component, flag))
             if not is_modelled(component, name, self._version):
                 self._facts.add_gap(name, explain_unmodelled(component, name, flag.source, self._version), flag.source)
+            elif is_encrypted(flag.text):
+                self._facts.add_gap(ENCRYPTED, f"{name} of {component} at {flag.source}, {IS_ENCRYPTED}", flag.source)
             elif has_variable(flag.text):
                 self._facts.add_gap(
                     name, f"{name} of {component} at {flag.source}, which is a variable (write it in `flags`)", flag.source
@@ -166,6 +169,8 @@ class FlagTable:
                 first = flags.setdefault(name, flag)
                 if name in overriding or not (is_decisive(name, flag.text) or is_decisive(name, first.text)):
                     continue
+                if is_encrypted(first.text) and is_encrypted(flag.text):
+                    continue  # SOPS encrypts equal values differently, and the first is a gap already.
                 if _normalize(name, first) != _normalize(name, flag):
                     self._facts.add_gap(name, f"different values for {name} of {component}, at {first.source} and {flag.source}")
                 elif name not in (LIVENESS, GRACE_PERIOD) and any(

@@ -3,6 +3,7 @@
     facts  texts  addresses                        what readers collect, and values that know their lines
     shapes  keywords                               what readers accept, so that a slip is not taken for an absent value
     dumps  kubeadm  cluster_api  k3s  talos        machines, processes and flags
+    talos_kinds                                    the other documents of Talos, and which of them could matter
     registration                                   the taints and labels that these installers give to nodes
     members                                        etcdctl's member list
     haproxy  keepalived  kube_vip                  the endpoint

@@ -61,6 +61,13 @@ def read_kubelet_flags(facts: Facts, machine: Machine, flags: Mapping[str, Setti
     return split_lists([flags["register-with-taints"]] if "register-with-taints" in flags else [])
 
 
+def add_mapped_labels(facts: Facts, machine: Machine, mapping: Field) -> None:
+    """Note the labels in a mapping from each key to its value."""
+    add_labels(
+        facts, machine, [Setting(f"{key}={mapping.get(key).text}", mapping.get(key).source) for key in mapping.list_keys()]
+    )
+
+
 def add_labels(facts: Facts, machine: Machine, labels: Iterable[Setting]) -> None:
     """Note labels of the form KEY=VALUE. That of the zone places the machine."""
     for text, source in labels:

@@ -6,7 +6,7 @@ import os
 import re
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
-from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes
+from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes, talos_kinds
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENCRYPTED,
@@ -38,12 +38,14 @@ TELLING_KEY = re.compile(
     r"|node[A-Z]\w+|env|udev|logging|systemDiskEncryption|seccompProfiles|baseRuntimeSpecOverrides)"
     r"|cluster\.(controlPlane|network|apiServer|controllerManager|scheduler|etcd|proxy|discovery|coreDNS|\w+Manifests"
     r"|allowScheduling\w+|externalCloudProvider|adminKubeconfig)"
+    r"|(machine|cluster)\.\$\$?patch"
 )
 """Other tools have the keys `machine` and `cluster` too, but not with these inside."""
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
 DECISIVE_PATH = re.compile(
     r"kubePrism|interfaces|extraArgs|extraConfig|nodeTaints|controlPlane|scheduler|allowScheduling|\benv\b|\bpods\b|zone"
     r"|(^|machine|cluster|type|features|network|kubelet|etcd|apiServer|controllerManager|nodeLabels)$"
+    r"|^(config|variables)$|^config\.(nodeLease|featureGates|registerWith|leaderElection|clientConnection)|^variables\..*HTTP2"
 )
 """A patch that deletes such a part, or a whole document, could change a failover."""
 GENERATED = re.compile(r"(?=.*[a-z])(?=.*[A-Z])(?:[A-Za-z0-9+/_-]{43}=|[A-Za-z0-9+/]{400,}={0,2})")
@@ -88,7 +90,8 @@ def read(facts: Facts, document: Field) -> bool:
     keys = {*document.list_keys()}
     inner = [f"{outer}.{key}" for outer in ("machine", "cluster") for key in document.get(outer).list_keys()]
     kind = document.get("kind").text
-    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops"} and any(map(TELLING_KEY.fullmatch, inner)):
+    is_telling = any(map(TELLING_KEY.fullmatch, inner)) or (document.get("version").text == "v1alpha1" and "$patch" in keys)
+    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops", "$patch"} and is_telling:
         _read_configuration(facts, document)
     elif {"clusterName", "nodes", "endpoint"} <= keys:
         shapes.check(facts, document, TALHELPER_SHAPE)
@@ -107,12 +110,22 @@ def read(facts: Facts, document: Field) -> bool:
         _read_component(facts, KINDS[kind], document, Extent.PATCH, "")
         if KINDS[kind] == API_SERVER:
             _read_probes(facts, document)
-    else:
+    elif not talos_kinds.is_talos(document):
+        return False
+    elif kind == "KubeletConfig":
+        shapes.check(facts, document, {"image": SCALAR, "extraArgs": ENTRIES, "config": kubeadm.KUBELET_SHAPE})
+        machine = Machine("", document.source)
+        if taints := _read_kubelet(facts, document, document.get("config"), machine):
+            registration.register(facts, machine, taints)
+    elif kind == "EnvironmentConfig":
+        shapes.check(facts, document, {"variables": ENTRIES})
+        facts.add_flags(KUBELET, convert_variables(KUBELET, document.get("variables").read_entries()))
+    elif not talos_kinds.note_unread(facts, document):
         return False
     for part in document.walk():
         path = ".".join(map(str, part.keys))
         directive = part.get("$patch") or part.get("$$patch")  # talhelper substitutes variables, so the sign is doubled.
-        if directive.text == "delete" and DECISIVE_PATH.search(path):
+        if (directive.text == "delete" or directive.is_encrypted) and DECISIVE_PATH.search(path):
             facts.add_gap("patches", f"the deletion at {directive.source} (give the patched configuration)")
     facts.keys.setdefault("distribution", Value("talos", document.source))
     facts.has_local_etcd = True
@@ -138,15 +151,11 @@ def _read_configuration(facts: Facts, document: Field) -> None:
             _read_component(facts, component, cluster.get(key), Extent.WHOLE if is_whole else Extent.PATCH, machine.name)
     if own.get("type") or own.get("controlPlane"):
         facts.configured.append(machine)
-    facts.add_version(own.get("kubelet", "image"), machine.name, [KUBELET])
-    flags = convert_variables(KUBELET, own.get("env").read_entries()) | own.get("kubelet", "extraArgs").read_entries()
-    facts.add_flags(KUBELET, flags, machine=machine.name)
-    taints = registration.read_kubelet_flags(facts, machine, flags)
-    taints += registration.list_taints(own.get("kubelet", "extraConfig", "registerWithTaints"))
+    facts.add_flags(KUBELET, convert_variables(KUBELET, own.get("env").read_entries()), machine=machine.name)
+    taints = _read_kubelet(facts, own.get("kubelet"), own.get("kubelet", "extraConfig"), machine)
     taints += _read_node_keys(facts, own, machine)
     if taints or is_whole:  # A patch without a type may be for any machine.
         registration.register(facts, machine if own.get("type") else Machine(machine.name, machine.source), taints)
-    kubeadm.read_kubelet(facts, own.get("kubelet", "extraConfig"), machine.name)
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
     _read_scheduling(facts, cluster)
     prism = own.get("features", "kubePrism", "enabled")
@@ -159,11 +168,19 @@ def _read_configuration(facts: Facts, document: Field) -> None:
             facts.add_gap("files", f"kube-vip at {manifest.source} (give its manifest as a file)")
 
 
+def _read_kubelet(facts: Facts, section: Field, configuration: Field, machine: Machine) -> list[Setting]:
+    """Note the version, the flags and the labels of a kubelet, and return its taints."""
+    facts.add_version(section.get("image"), machine.name, [KUBELET])
+    flags = section.get("extraArgs").read_entries()
+    facts.add_flags(KUBELET, flags, machine=machine.name)
+    kubeadm.read_kubelet(facts, configuration, machine.name)
+    taints = registration.read_kubelet_flags(facts, machine, flags)
+    return taints + registration.list_taints(configuration.get("registerWithTaints"))
+
+
 def _read_node_keys(facts: Facts, owner: Field, machine: Machine) -> list[Setting]:
     """Note the `nodeLabels` of a machine, and return its `nodeTaints`."""
-    labels = owner.get("nodeLabels")
-    entries = [Setting(f"{key}={labels.get(key).text}", labels.get(key).source) for key in labels.list_keys()]
-    registration.add_labels(facts, machine, entries)
+    registration.add_mapped_labels(facts, machine, owner.get("nodeLabels"))
     return registration.list_mapped_taints(owner.get("nodeTaints"))
 
 

@@ -39,6 +39,11 @@ def has_variable(text: str) -> bool:
     return bool(re.search(r"\$[\w{(]|\{\{|<\w|^[_@%]*[A-Z][A-Z_]+[@%]*$", text))
 
 
+def is_encrypted(text: str) -> bool:
+    """Whether SOPS has replaced a value."""
+    return text.startswith("ENC[")
+
+
 @dataclass(frozen=True)
 class Text:
     """The content of a file, or of a field that holds one. Any line end becomes LF, and colour codes are dropped."""
@@ -146,7 +151,7 @@ class Field:
     @property
     def is_encrypted(self) -> bool:
         """Whether SOPS has replaced its value."""
-        return self.text.startswith("ENC[")
+        return is_encrypted(self.text)
 
     @property
     def source(self) -> Source:

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
 from kubeproof.conformance.failover.inputs.reading import read_spec
-from kubeproof.conformance.failover.inputs.records import ETCD
+from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET
 from kubeproof.conformance.failover.search.reading import read_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -249,13 +249,98 @@ def test_an_encrypted_machine_is_one_gap_and_changes_no_setting(name):
         ("patches/name.yaml", "{{ include }}", True),
         ("patches/name.yaml", json.dumps({"data": SOPS, "sops": {}}), True),
         ("patches/name.yaml", "- op: remove\n  path: [", True),
+        ("patches/name.yaml", "machine: {nodeLabels: {topology.kubernetes.io/zone: a}}", True),
         ("elsewhere/name.yaml", "apiVersion: v1alpha1\nkind: HostnameConfig\nhostname: m1", True),
     ],
-    ids=["without a setting", "template", "encrypted", "broken", "missing"],
+    ids=["without a setting", "template", "encrypted", "broken", "zone", "missing"],
 )
 def test_the_patch_that_a_script_gives_to_talos_is_looked_up(path, patch, is_gap):
     script = "talosctl apply-config --config-patch @patches/name.yaml"
     assert bool(list_gaps(read({"talconfig.yaml": TALCONFIG, "apply.sh": script, path: patch}))) == is_gap
+
+
+MACHINE = "machine: {type: controlplane}\ncluster: {controlPlane: {endpoint: 'https://192.0.2.10:6443'}}"
+ROLE = "node-role.kubernetes.io/control-plane"
+
+
+def make_document(kind, fields):
+    return f"apiVersion: v1alpha1\nkind: {kind}Config\n{fields}"
+
+
+def list_patch_gaps(base, patch):
+    """Return the names of the gaps that a patch adds, if a script applies it."""
+    before = read({"base.yaml": base}, "repo/base.yaml").facts.gaps
+    gaps = read({"apply.sh": "talosctl apply-config --config-patch @patch.yaml", "patch.yaml": patch}).facts.gaps
+    added = {name: texts for name, texts in gaps.items() if name not in before}
+    assert all("repo/patch.yaml:" in text for texts in added.values() for text in texts)
+    return [*added]
+
+
+@pytest.mark.parametrize("base", [TALCONFIG, MACHINE], ids=["talhelper", "machine"])
+@pytest.mark.parametrize(
+    ("kind", "planted", "gap", "clean"),
+    [
+        ("KubeNode", "taints: {gpu: NoSchedule}", "taints", "taints: {gpu: PreferNoSchedule}"),
+        ("KubeNode", f"labels: {{{ROLE}: ''}}", "taints", f"labels: {{{ROLE}: ''}}\ntaints: {{{ROLE}: NoSchedule}}"),
+        ("KubeNode", f"taints: {{{ROLE}: {{$patch: delete}}}}", "taints", "annotations: {rack: {$patch: delete}}"),
+        ("KubeNode", "skipNodeRegistration: true", "taints", "registerWithFQDN: true"),
+        ("KubeNode", "labels: {topology.kubernetes.io/zone: a}", "machine-zones", "labels: {rack: a}"),
+        ("Kubelet", "config: {$patch: delete}", "patches", "clusterDNS: [10.96.0.10]"),
+        ("Kubelet", "config: {registerWithTaints: [{key: a, effect: NoSchedule}]}", "taints", "config: {maxPods: 200}"),
+        ("KubeCluster", "endpoint: https://192.0.2.1:6443", "KubeClusterConfig", "clusterName: lab"),
+        ("KubeNode", "$patch: delete", "patches", "nodeIP: {$patch: delete}"),
+        ("KubeAuthorizer", "webhook: {timeout: 3s}", "KubeAuthorizerConfig", "type: RBAC"),
+        ("KubeStaticPod", "name: kube-vip", "KubeStaticPodConfig", "name: nginx"),
+        ("Novel", "name: a", "NovelConfig", "metadata: {name: a}"),
+    ],
+    ids=range(12),
+)
+def test_a_document_of_talos_is_a_gap_only_if_it_could_matter(base, kind, planted, gap, clean):
+    assert list_patch_gaps(base, make_document(kind, clean)) == []
+    assert list_patch_gaps(base, make_document(kind, planted)) == [gap]
+
+
+@pytest.mark.parametrize("kind", ["UserVolume", "RegistryMirror", "TimeSync", "KubeAPIServerCA", "KubeEtcdEncryption"])
+def test_most_documents_of_talos_cannot_matter(kind):
+    assert list_patch_gaps(TALCONFIG, make_document(kind, "name: etcd")) == []
+
+
+def test_the_kubelet_of_talos_is_read_from_its_own_documents():
+    kubelet = make_document("Kubelet", "config: {nodeLeaseDurationSeconds: 20}")
+    environment = make_document("Environment", "variables: {HTTP2_PING_TIMEOUT_SECONDS: '90', http_proxy: a}")
+    spec = read({"talconfig.yaml": f"{TALCONFIG}---\n{kubelet}\n---\n{environment}"})
+    assert (spec.plane.get("m1", KUBELET).timers.node_lease, spec.ignorable) == (20, ("HTTP2_PING_TIMEOUT_SECONDS",))
+
+
+@pytest.mark.parametrize("base", [TALCONFIG, MACHINE], ids=["talhelper", "machine"])
+@pytest.mark.parametrize(
+    ("patch", "gaps"),
+    [
+        ("machine: {$patch: delete}", ["patches"]),
+        ("cluster: {$$patch: delete}", ["patches"]),
+        ("version: v1alpha1\n$patch: delete", ["patches"]),
+        ("machine: {features: {$patch: delete}}", ["patches"]),
+        ("machine: {install: {$patch: delete}}", []),
+    ],
+    ids=["machine", "cluster", "document", "parent", "unrelated"],
+)
+def test_a_patch_that_deletes_a_setting_is_a_gap(base, patch, gaps):
+    assert list_patch_gaps(base, patch) == gaps
+
+
+@pytest.mark.parametrize(
+    ("section", "flag", "gaps"),
+    [
+        ("etcd", "election-timeout", ["encrypted"]),
+        ("controllerManager", "node-monitor-grace-period", ["encrypted"]),
+        ("scheduler", "leader-elect", ["encrypted"]),
+        ("etcd", "quota-backend-bytes", []),
+    ],
+)
+def test_an_encrypted_flag_is_a_gap_if_it_could_matter(section, flag, gaps):
+    patch = json.dumps({"cluster": {section: {"extraArgs": {flag: SOPS}}}})
+    assert list_patch_gaps(MACHINE, patch) == gaps
+    assert [*read({"other.yaml": patch.replace("AA", "BB")}).facts.gaps.keys() & {"encrypted", flag}] == gaps
 
 
 def make_talos_nodes(*ids, authority):
