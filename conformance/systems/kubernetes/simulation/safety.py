@@ -89,7 +89,7 @@ class Safety:
         for compare, change in zip(transaction.compare, transaction.success, strict=False):
             value = change.value if isinstance(change, PutRequest) else b""
             requests = self._proposals.setdefault((compare.key, compare.mod_revision, value), [])
-            if all(request is not call.request for request in requests):  # A repeated comparison succeeds at most once.
+            if all(request is not call.request for request in requests):  # One change counts once, however often it is sent.
                 requests.append(call.request)
         if self._is_former_leader(call.sender):
             self.unknown.append(call.request)
@@ -162,7 +162,10 @@ class Safety:
         previous = self._stored.pop(pair.key, None)
         if not is_tombstone(pair):
             self._stored[pair.key] = pair
-        requests = self._proposals.pop((pair.key, previous.mod_revision if previous else 0, pair.value), [OWN])
+        if previous:
+            requests = self._proposals.pop((pair.key, previous.mod_revision, pair.value), [OWN])
+        else:  # After a deletion, a late copy of this transaction would succeed again.
+            requests = self._proposals.get((pair.key, 0, pair.value), [OWN])
         event = Event(EventType.DELETE if is_tombstone(pair) else EventType.PUT, pair, previous)
         write = self._decoder.decode(event, requests[0], self.history.now)
         if write is None:

@@ -11,8 +11,10 @@ from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.cluster import Cluster, Options
+from kubeproof.impl.control_plane.messages import StoreCall
 from kubeproof.impl.control_plane.operations import restore_etcd
 from kubeproof.impl.sim.world import World
+from kubeproof.impl.store.requests import TxnRequest
 from tests.sampling import sample_first
 
 SLOW = "own_writes_awaited_briefly", "evicted_pods_forgotten", "ranges_of_unseen_nodes_free", "unseen_owners_missing"
@@ -68,6 +70,26 @@ def test_a_write_is_unacknowledged_once_its_sender_times_out():
     observed.create("second")
     observed.cluster.connections.unanswered(request)
     assert observed.writes() == [("alice", False), ("alice", True)]
+
+
+def test_a_creation_that_is_applied_again_after_a_deletion_belongs_to_its_request():
+    """Otherwise `write_applied_once` would miss it."""
+    observed = Observed()
+    sent = []
+    observed.cluster.connections.taps.append(lambda _sender, _receiver, message: sent.append(message))
+    request = observed.create("twice")
+    [creation] = [
+        each
+        for each in sent
+        if isinstance(each, StoreCall) and isinstance(each.request, TxnRequest) and each.request.compare[0].key.endswith(b"twice")
+    ]
+    observed.cluster.ports[0].ask(Request("DELETE", f"{request.path}/twice"), lambda _: None)
+    observed.wait()
+    [server] = observed.cluster.servers
+    server.send(server.store, creation)
+    observed.wait()
+    writes = observed.safety.history.list_recent_writes("secrets")
+    assert [write.request is request for write in writes] == [True, False, True]
 
 
 def test_the_history_continues_after_a_restore():
