@@ -14,6 +14,7 @@ from dataclasses import replace
 from glob import glob
 from pathlib import Path
 
+from kubeproof.conformance.failover.inputs import webhooks
 from kubeproof.conformance.failover.inputs.readers import (
     clients,
     cluster_api,
@@ -29,6 +30,7 @@ from kubeproof.conformance.failover.inputs.readers import (
     members,
     talos,
     talos_kinds,
+    talos_replacements,
 )
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, name_program
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
@@ -238,6 +240,8 @@ class _Discovery:
         dumps.read_all(facts, self._nodes, self._pods)
         cluster_api.check_references(facts, self._of_cluster_api)
         cluster_class.check_all(facts, self._of_cluster_api, self._limits)
+        talos_replacements.check_all(facts)
+        self._check_inline_webhooks()
         scripts = {os.path.basename(text.file).removesuffix(".j2"): text for text in (*others, *self._unknown.values())}
         keepalived.read_all(facts, self.of_keepalived, scripts)
         for source, text in self._unknown.items():
@@ -249,6 +253,16 @@ class _Discovery:
             names = [name if source.line is None else f"{name} at {source}" for name, source in self._without_effect.items()]
             facts.assumptions.append(f"these say nothing about the control plane: {', '.join(names)}")
         return facts
+
+    def _check_inline_webhooks(self) -> None:
+        for text in self.facts.inline_webhooks:
+            try:
+                documents = parse_documents(text, self._limits)
+            except InvalidInput:
+                self.facts.add_gap("webhooks", f"the manifest at {text.locate()}, which mentions a webhook but is not valid YAML")
+                continue
+            for document in documents:
+                webhooks.note_inline(self.facts, Field(*document, text))
 
     def _drop_companions(self) -> None:
         """Set aside what only accompanies a configuration, such as kube-vip's role, or the objects of a management cluster."""

@@ -45,6 +45,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     MALFORMED,
     OF_PLACEMENT,
     TRACK_SCRIPT,
+    ZONE_LABELS,
     Facts,
     Tree,
     strip_sources,
@@ -294,7 +295,7 @@ def _read(tree: Tree, opened: Files, files: Sequence[Loaded], limits: Limits) ->
     harmless = [*_list_harmless(given, plane)]
     gaps = [(name, text) for name, text in gaps if name not in given.ignore]
     unresolved = [text for name, text in gaps if name == ENDPOINT and not _has_balanced_candidates(plane)]
-    aggravations = [*[text for name, text in gaps if name == CLIENTS], *webhooks.with_times]
+    aggravations = [*[text for name, text in gaps if name in (CLIENTS, ZONE_LABELS)], *webhooks.with_times]
     unmodelled = [text for name, text in gaps if name not in harmless and text not in (*unresolved, *aggravations)]
     ignorable = [name for name, text in gaps if name not in harmless]
     invariants = tuple(read_described_invariants(given, origin))

@@ -50,7 +50,7 @@ class ClusterSpec:
     unresolved: tuple[str, ...] = ()
     """What is unknown about an endpoint that no candidate uses. Nothing holds, but the outage of a leader stays certain."""
     aggravations: tuple[str, ...] = ()
-    """The clients with unknown addresses, and the webhooks that fail open. Nothing holds, but each outage stays certain."""
+    """Unknown addresses of clients, untried zones, and webhooks that fail open. Nothing holds, but each outage is certain."""
     unread_pods: tuple[str, ...] = ()
     """What is unknown about the nodes that take pods, or about how soon. Only the workloads' columns are uncertain."""
     unread_zones: tuple[str, ...] = ()

@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.periods import format_seconds
 from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.readers.facts import POD_WEBHOOKS, Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.spec import PODS_REPLACED
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
@@ -110,6 +111,21 @@ def assess_webhooks(manifests: Sequence[Manifest], plane: Plane, limits: Collect
         elif PODS_REPLACED in limits and webhook.intercepts("", "pods", "Cluster"):
             found.with_pods.append(f"{subject}, which delays writes of pods {delay}")
     return found
+
+
+def note_inline(facts: Facts, document: Field) -> None:
+    """Note the webhooks in a manifest inside another file. A stored description cannot refer to them, so they are gaps."""
+    for configuration in document.walk():
+        if configuration.get("kind").text not in WEBHOOKS:
+            continue
+        for definition in configuration.get("webhooks").list_items():
+            webhook = _Webhook(definition, is_mutating=False)
+            subject = f"the webhook at {definition.source}, which may intercept"
+            advice = "move its manifest to a file of its own"
+            if webhook.intercepts("coordination.k8s.io", "leases", "Cluster") or webhook.intercepts("", "nodes", "Namespaced"):
+                facts.add_gap("webhooks", f"{subject} writes of Leases or Nodes ({advice})")
+            elif webhook.intercepts("", "pods", "Cluster"):
+                facts.add_gap(POD_WEBHOOKS, f"{subject} writes of pods ({advice})")
 
 
 def _list_webhooks(manifests: Sequence[Manifest]) -> Iterator[_Webhook]:

@@ -18,7 +18,13 @@ from msgspec import structs
 from kubeproof.conformance.failover.advice.caveats import name_some
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, find_shared_leases, is_decisive
 from kubeproof.conformance.failover.inputs.plane import Plane
-from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, MACHINE_ZONES, OF_PLACEMENT, TRACK_SCRIPT
+from kubeproof.conformance.failover.inputs.readers.facts import (
+    ENDPOINT_TIMERS,
+    MACHINE_ZONES,
+    OF_PLACEMENT,
+    TRACK_SCRIPT,
+    ZONE_LABELS,
+)
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.failover.search.leases import list_leases
 from kubeproof.conformance.failover.search.losses import find_zone_loss, list_machine_losses
@@ -47,6 +53,7 @@ OF_ADDRESS = (
     "kube-vip",
     "clients",
     MACHINE_ZONES,
+    ZONE_LABELS,
 )
 """The names of the gaps that are only about which losses cut clients off from the API."""
 STALE_START = "any_state_at_the_start"

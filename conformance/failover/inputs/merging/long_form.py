@@ -34,6 +34,7 @@ from kubeproof.conformance.failover.inputs.merging.versions import find_reported
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_name, parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     MACHINE_ZONES,
+    ZONE_LABELS,
     Facts,
     Machine,
     Tree,
@@ -42,7 +43,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     strip_sources,
 )
 from kubeproof.conformance.failover.inputs.readers.talos import KUBE_PRISM
-from kubeproof.conformance.failover.inputs.readers.texts import Field
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, SERVING, Source
 from kubeproof.conformance.failover.inputs.versions import Version, parse_version
 from kubeproof.conformance.run.configuration import reject_key
@@ -94,12 +95,22 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     merge_taints(tree, inventory, facts, given)
     if given.zones or given.machines or facts.nodes:  # These take the place of the zones that an installer's file mentions.
         facts.gaps.pop(MACHINE_ZONES, None)
+    else:
+        _note_unplaced_zones(inventory, facts)
     tree["versions"] = merge_versions(inventory, facts, stated, version)
     merge_clients(tree, inventory, facts)
     _hoist_common(tree)
     for name, texts in given.unread.items():
         facts.gaps.setdefault(name, dict.fromkeys(texts))
     return tree
+
+
+def _note_unplaced_zones(inventory: Inventory, facts: Facts) -> None:
+    """The failure of a cluster's only zone is not tried. So the labels matter only if there may be several zones."""
+    zones = {machine.zone for machine in inventory.machines.values() if machine.zone} | facts.unplaced_zones.keys()
+    for zone, source in facts.unplaced_zones.items():
+        if len(zones) > 1 or has_variable(zone):
+            facts.add_gap(ZONE_LABELS, f"which machines have the zone at {source} (write `zones` or `machines`)")
 
 
 def _locate(field: Field) -> Any:

@@ -4,6 +4,7 @@
     shapes  keywords                               what readers accept, so that a slip is not taken for an absent value
     dumps  kubeadm  cluster_api  k3s  talos        machines, processes and flags
     talos_kinds                                    the other documents of Talos, and which of them could matter
+    talos_replacements                             the settings that a JSON patch discards
     registration                                   the taints and labels that these installers give to nodes
     members                                        etcdctl's member list
     haproxy  keepalived  kube_vip                  the endpoint

@@ -28,10 +28,13 @@ ENCRYPTED = "encrypted"
 """The name of the gaps for what SOPS has encrypted."""
 TAINTS = "taints"
 LABELS = "labels"
-OF_PLACEMENT = (TAINTS, LABELS)
+POD_WEBHOOKS = "pod-webhooks"
+OF_PLACEMENT = (TAINTS, LABELS, POD_WEBHOOKS)
 """The names of the gaps that matter only for the pods of workloads."""
 MACHINE_ZONES = "machine-zones"
 """The name of the gaps that matter only if a zone fails."""
+ZONE_LABELS = "zone-labels"
+"""The name of the gaps for zones that hold unknown machines, so that their failures cannot even be tried."""
 _VERSION = re.compile(r"(?:^v?|:v|:(?=1\.\d\d\.\d))(1\.\d{1,2})\b(?:(\.\d{1,3})(?!\d)|\.\d+)?([-+](?:k3s|rke2r)\d+)?", re.ASCII)
 """A longer third number, such as the date of a build, is no patch release."""
 
@@ -134,6 +137,14 @@ class PatchFile(NamedTuple):
     is_for_one_node: bool
 
 
+class Replacement(NamedTuple):
+    """An operation of a JSON patch that discards all settings at and below a path, except for those that the patch sets again."""
+
+    path: str
+    kept: frozenset[str]
+    source: Source
+
+
 class ClientAddress(NamedTuple):
     """The host at which a client is told to reach the API. Only the file of a kubelet names its machine."""
 
@@ -179,6 +190,8 @@ class Facts:
     registrations: list[Registration] = field(default_factory=list)
     node_labels: dict[str, Source] = field(default_factory=dict)
     """The keys of the labels that an installer's files give to some nodes."""
+    unplaced_zones: dict[str, Source] = field(default_factory=dict)
+    """The zones in the documents of Talos that are for no particular machine."""
     counts: dict[str, Value] = field(default_factory=dict)
     """The numbers of `control-plane` nodes and of `workers`."""
     members: list[Machine] = field(default_factory=list)
@@ -211,6 +224,13 @@ class Facts:
     embedded: list[Text] = field(default_factory=list)
     """The files inside other files that are still to be read."""
     patches: list[PatchFile] = field(default_factory=list)
+    patched_keys: set[str] = field(default_factory=set)
+    """Those of `keys` that a patch of Talos has set."""
+    replaceable: set[str] = field(default_factory=set, repr=False)
+    """The paths of the settings of Talos that could change a failover."""
+    replacements: list[Replacement] = field(default_factory=list, repr=False)
+    inline_webhooks: list[Text] = field(default_factory=list, repr=False)
+    """The manifests inside a configuration of Talos that mention a webhook."""
     included: list[Text] = field(default_factory=list)
     """The files that were read only because another names them."""
     recognised: list[Source] = field(default_factory=list)

@@ -68,6 +68,13 @@ def add_mapped_labels(facts: Facts, machine: Machine, mapping: Field) -> None:
     )
 
 
+def note_unplaced_zone(facts: Facts, machine: Machine, labels: Field) -> None:
+    """Note the zone of a document that is for no particular machine. Among its `labels`, it may be a variable."""
+    label = labels.get(fields.ZONE)
+    if zone := machine.zone or label.text:
+        facts.unplaced_zones.setdefault(zone, label.source if label else machine.source)
+
+
 def add_labels(facts: Facts, machine: Machine, labels: Iterable[Setting]) -> None:
     """Note labels of the form KEY=VALUE. That of the zone places the machine."""
     for text, source in labels:

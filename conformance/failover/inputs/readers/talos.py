@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import re
+from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
-from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes, talos_kinds
+from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes, talos_kinds, talos_replacements
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENCRYPTED,
@@ -15,6 +16,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     Machine,
     PatchFile,
     Provider,
+    Tree,
     Value,
     add_source,
     convert_variables,
@@ -41,6 +43,7 @@ TELLING_KEY = re.compile(
     r"|(machine|cluster)\.\$\$?patch"
 )
 """Other tools have the keys `machine` and `cluster` too, but not with these inside."""
+DIRECTIVES = frozenset(("$patch", "$$patch"))
 PATCH_PATH = re.compile(r"/(machine|cluster)(/[^/]+){0,20}")
 DECISIVE_PATH = re.compile(
     r"kubePrism|interfaces|extraArgs|extraConfig|nodeTaints|controlPlane|scheduler|allowScheduling|\benv\b|\bpods\b|zone"
@@ -90,16 +93,16 @@ def read(facts: Facts, document: Field) -> bool:
     keys = {*document.list_keys()}
     inner = [f"{outer}.{key}" for outer in ("machine", "cluster") for key in document.get(outer).list_keys()]
     kind = document.get("kind").text
-    is_telling = any(map(TELLING_KEY.fullmatch, inner)) or (document.get("version").text == "v1alpha1" and "$patch" in keys)
-    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops", "$patch"} and is_telling:
+    is_directive = bool(keys & DIRECTIVES) and document.get("version").text in ("", "v1alpha1")
+    is_telling = is_directive or any(map(TELLING_KEY.fullmatch, inner))
+    if keys <= {"version", "debug", "persist", "machine", "cluster", "sops", *DIRECTIVES} and is_telling:
         _read_configuration(facts, document)
     elif {"clusterName", "nodes", "endpoint"} <= keys:
         shapes.check(facts, document, TALHELPER_SHAPE)
         _read_talhelper(facts, document)
     elif any(PATCH_PATH.fullmatch(operation.get("path").text) for operation in document.list_items()):
         shapes.check(facts, document, _OPERATIONS)
-        for operation in document.list_items():
-            _read_operation(facts, operation)
+        _read_operations(facts, document.list_items())
     elif kind in ("Layer2VIPConfig", "HCloudVIPConfig"):
         shapes.check(facts, document, {"name": SCALAR})
         _read_vip(facts, document.get("name"))
@@ -117,6 +120,8 @@ def read(facts: Facts, document: Field) -> bool:
         machine = Machine("", document.source)
         if taints := _read_kubelet(facts, document, document.get("config"), machine):
             registration.register(facts, machine, taints)
+        if machine.zone:
+            facts.unplaced_zones.setdefault(machine.zone, machine.source)
     elif kind == "EnvironmentConfig":
         shapes.check(facts, document, {"variables": ENTRIES})
         facts.add_flags(KUBELET, convert_variables(KUBELET, document.get("variables").read_entries()))
@@ -139,6 +144,7 @@ def _read_configuration(facts: Facts, document: Field) -> None:
         facts.add_gap(ENCRYPTED, f"the configuration at {document.source}, {shapes.IS_ENCRYPTED}")
         return
     shapes.check(facts, document, CONFIGURATION_SHAPE)
+    talos_replacements.note_settings(facts, document)
     identities = filter(GENERATED.fullmatch, (cluster.get("id").text, cluster.get("ca", "crt").text))
     facts.identity = next(identities, facts.identity)
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))
@@ -154,18 +160,29 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     facts.add_flags(KUBELET, convert_variables(KUBELET, own.get("env").read_entries()), machine=machine.name)
     taints = _read_kubelet(facts, own.get("kubelet"), own.get("kubelet", "extraConfig"), machine)
     taints += _read_node_keys(facts, own, machine)
+    if not (own.get("type") and (machine.name or machine.addresses)):
+        registration.note_unplaced_zone(facts, machine, own.get("nodeLabels"))
     if taints or is_whole:  # A patch without a type may be for any machine.
         registration.register(facts, machine if own.get("type") else Machine(machine.name, machine.source), taints)
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
-    _read_scheduling(facts, cluster)
+    _read_scheduling(facts, cluster, is_patch=not is_whole)
     prism = own.get("features", "kubePrism", "enabled")
     if prism.text == "true":
-        facts.keys["node-endpoint"] = KUBE_PRISM | {"kind": Value("local", prism.source)}
+        _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, is_patch=not is_whole)
     elif prism.text == "false" or (is_whole and not prism):
-        facts.keys["node-endpoint"] = Value(None, prism.source)
+        _set_key(facts, "node-endpoint", Value(None, prism.source), is_patch=not is_whole)
     for manifest in (*own.get("pods").list_items(), *cluster.get("inlineManifests").list_items()):
+        talos_kinds.note_webhooks(facts, manifest.get("contents"))
         if "kube-vip" in manifest.text:
             facts.add_gap("files", f"kube-vip at {manifest.source} (give its manifest as a file)")
+
+
+def _set_key(facts: Facts, key: str, value: Tree | Value, *, is_patch: bool) -> None:
+    """A patch overrides its base, whichever of them is read first."""
+    if is_patch:
+        facts.patched_keys.add(key)
+    if is_patch or key not in facts.patched_keys:
+        facts.keys[key] = value
 
 
 def _read_kubelet(facts: Facts, section: Field, configuration: Field, machine: Machine) -> list[Setting]:
@@ -191,6 +208,11 @@ def _read_component(facts: Facts, component: str, section: Field, extent: Extent
         kubeadm.read_scheduler(facts, section.get("config"), machine)
     if section.get("enabled").text == "false":
         facts.add_gap("roles", f"the machines on which {section.source} disables {component} (write `machines`)")
+    for authorizer in section.get("authorizationConfig").list_items():
+        if authorizer.get("webhook"):
+            facts.add_gap(
+                "authorizationConfig", f"the authorizer at {authorizer.source}, which makes requests wait for a webhook"
+            )
     flags = convert_variables(component, section.get("env").read_entries()) | section.get("extraArgs").read_entries()
     facts.add_flags(component, flags, extent, machine)
 
@@ -204,9 +226,9 @@ def _read_probes(facts: Facts, document: Field) -> None:
         facts.add_flags(API_SERVER, {LIVENESS: Setting(f"{Timers().liveness:g}s", document.source)})
 
 
-def _read_scheduling(facts: Facts, cluster: Field) -> None:
+def _read_scheduling(facts: Facts, cluster: Field, *, is_patch: bool) -> None:
     if allowed := cluster.get("allowSchedulingOnControlPlanes") or cluster.get("allowSchedulingOnMasters"):
-        facts.keys["schedulable-control-plane"] = Value(allowed.text == "true", allowed.source)
+        _set_key(facts, "schedulable-control-plane", Value(allowed.text == "true", allowed.source), is_patch=is_patch)
 
 
 def _read_interfaces(facts: Facts, interfaces: Field, machine: Machine) -> None:
@@ -224,20 +246,28 @@ def _read_vip(facts: Facts, address: Field) -> None:
     facts.elected.append(Provider(address.source, keys, [parse_host(address.text)]))
 
 
-def _read_operation(facts: Facts, operation: Field) -> None:
-    """Read an operation of a JSON patch as the document that it adds."""
-    path = operation.get("path").text
-    if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
-        value = nest(path.split("/")[1:], operation.get("value").value)
-        _read_configuration(facts, operation.rewrite(value))
-    elif DECISIVE_PATH.search(path) or (operation.get("op").text != "remove" and "admissionControl" not in path):
-        facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")
+def _read_operations(facts: Facts, operations: Sequence[Field]) -> None:
+    """Read each operation of a JSON patch as the document that it adds."""
+    additions = []
+    for operation in operations:
+        path = operation.get("path").text
+        if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
+            keys = [key.replace("~1", "/") for key in path.split("/")[1:]]
+            added = operation.rewrite(nest(keys, operation.get("value").value))
+            _read_configuration(facts, added)
+            additions.append((operation, added))
+        elif DECISIVE_PATH.search(path) or (operation.get("op").text != "remove" and "admissionControl" not in path):
+            facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")
+    talos_replacements.note_operations(facts, additions)
 
 
 def _read_talhelper(facts: Facts, document: Field) -> None:
     facts.add_version(document.get("kubernetesVersion"))
     facts.add_api_address(document.get("endpoint"))
-    _read_scheduling(facts, document)
+    _read_scheduling(facts, document, is_patch=False)
+    talos_replacements.note_settings(facts, document.rewrite({"cluster": {key: document.get(key).value for key in _SCHEDULING}}))
+    for manifest in document.get("inlineManifests").list_items():
+        talos_kinds.note_webhooks(facts, manifest.get("contents"))
     nodes = document.get("nodes").list_items()
     machines = []
     for node in nodes:
@@ -255,6 +285,8 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
     facts.configured += machines
     facts.counts["control-plane"] = Value(sum(API_SERVER in machine.runs for machine in machines), document.get("nodes").source)
     for owner in (document, document.get("controlPlane"), document.get("worker"), *nodes):
+        own = {key: owner.get(key).value for key in _NODE} | {"network": {"interfaces": owner.get("networkInterfaces").value}}
+        talos_replacements.note_settings(facts, owner.rewrite({"machine": own}))
         read(facts, owner.get("inlinePatch"))
         read(facts, owner.get("configPatches"))
         for patch in owner.get("patches").list_items():

@@ -9,10 +9,9 @@ from __future__ import annotations
 import re
 
 from kubeproof.conformance.failover.inputs.readers import registration
-from kubeproof.conformance.failover.inputs.readers.facts import MACHINE_ZONES, TAINTS, Facts, Machine
+from kubeproof.conformance.failover.inputs.readers.facts import TAINTS, Facts, Machine
 from kubeproof.conformance.failover.inputs.readers.kubeadm import USUAL_TAINT
 from kubeproof.conformance.failover.inputs.readers.texts import Field
-from kubeproof.conformance.systems.kubernetes.objects import fields
 
 IRRELEVANT = {
     "disks": r"\w*Volume(Group)?|Filesystem(Scrub|Trim)|RAIDArray|Zswap",
@@ -47,7 +46,15 @@ def note_unread(facts: Facts, document: Field) -> bool:
     effect = _find_effect(kind, document)
     if effect:
         facts.add_gap(kind, f"the {kind} at {document.source}, which {effect}", document.source)
-    return bool(effect)
+    return note_webhooks(facts, document.get("manifest")) or bool(effect)
+
+
+def note_webhooks(facts: Facts, manifest: Field) -> bool:
+    """Keep an inline manifest if it may configure a webhook, and return whether it may."""
+    may_have_webhook = "WebhookConfiguration" in manifest.text
+    if may_have_webhook:
+        facts.inline_webhooks.append(manifest.open())
+    return may_have_webhook
 
 
 def _find_effect(kind: str, document: Field) -> str:
@@ -74,6 +81,6 @@ def _note_node(facts: Facts, document: Field) -> None:
     if lasting != usual or is_unregistered:
         advice = "add your Nodes to `from`; or write the `taints` of `machines`, and `ignore: [taints]`"
         facts.add_gap(TAINTS, f"which nodes take pods with the KubeNodeConfig at {document.source} ({advice})")
-    if zone := labels.get(fields.ZONE):
-        facts.add_gap(MACHINE_ZONES, f"which machines have the zone at {zone.source} (write `zones` or `machines`)")
-    registration.add_mapped_labels(facts, Machine("", document.source), labels)
+    machine = Machine("", document.source)
+    registration.add_mapped_labels(facts, machine, labels)
+    registration.note_unplaced_zone(facts, machine, labels)

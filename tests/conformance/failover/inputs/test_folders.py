@@ -284,7 +284,6 @@ def list_patch_gaps(base, patch):
         ("KubeNode", f"labels: {{{ROLE}: ''}}", "taints", f"labels: {{{ROLE}: ''}}\ntaints: {{{ROLE}: NoSchedule}}"),
         ("KubeNode", f"taints: {{{ROLE}: {{$patch: delete}}}}", "taints", "annotations: {rack: {$patch: delete}}"),
         ("KubeNode", "skipNodeRegistration: true", "taints", "registerWithFQDN: true"),
-        ("KubeNode", "labels: {topology.kubernetes.io/zone: a}", "machine-zones", "labels: {rack: a}"),
         ("Kubelet", "config: {$patch: delete}", "patches", "clusterDNS: [10.96.0.10]"),
         ("Kubelet", "config: {registerWithTaints: [{key: a, effect: NoSchedule}]}", "taints", "config: {maxPods: 200}"),
         ("KubeCluster", "endpoint: https://192.0.2.1:6443", "KubeClusterConfig", "clusterName: lab"),
@@ -293,7 +292,7 @@ def list_patch_gaps(base, patch):
         ("KubeStaticPod", "name: kube-vip", "KubeStaticPodConfig", "name: nginx"),
         ("Novel", "name: a", "NovelConfig", "metadata: {name: a}"),
     ],
-    ids=range(12),
+    ids=range(11),
 )
 def test_a_document_of_talos_is_a_gap_only_if_it_could_matter(base, kind, planted, gap, clean):
     assert list_patch_gaps(base, make_document(kind, clean)) == []
@@ -319,10 +318,12 @@ def test_the_kubelet_of_talos_is_read_from_its_own_documents():
         ("machine: {$patch: delete}", ["patches"]),
         ("cluster: {$$patch: delete}", ["patches"]),
         ("version: v1alpha1\n$patch: delete", ["patches"]),
+        ("$patch: delete", ["patches"]),
+        ("$$patch: delete", ["patches"]),
         ("machine: {features: {$patch: delete}}", ["patches"]),
         ("machine: {install: {$patch: delete}}", []),
     ],
-    ids=["machine", "cluster", "document", "parent", "unrelated"],
+    ids=["machine", "cluster", "document", "bare", "escaped", "parent", "unrelated"],
 )
 def test_a_patch_that_deletes_a_setting_is_a_gap(base, patch, gaps):
     assert list_patch_gaps(base, patch) == gaps
@@ -341,6 +342,86 @@ def test_an_encrypted_flag_is_a_gap_if_it_could_matter(section, flag, gaps):
     patch = json.dumps({"cluster": {section: {"extraArgs": {flag: SOPS}}}})
     assert list_patch_gaps(MACHINE, patch) == gaps
     assert [*read({"other.yaml": patch.replace("AA", "BB")}).facts.gaps.keys() & {"encrypted", flag}] == gaps
+
+
+FULL = f"""\
+machine: {{type: controlplane, network: {{interfaces: [{{vip: {{ip: 192.0.2.10}}}}]}}}}
+cluster: {{controlPlane: {{endpoint: 'https://192.0.2.10:6443'}}}}
+---
+{SLOW_ETCD}
+"""
+
+
+def discards(base, patch):
+    return "patches" in read({"base.yaml": base, "patches/etcd.yaml": patch}).ignorable
+
+
+@pytest.mark.parametrize("base", [f"{PATCHED}inlinePatch: {{{SLOW_ETCD}}}", FULL], ids=["talhelper", "machine"])
+@pytest.mark.parametrize(
+    ("operation", "path", "planted", "clean"),
+    [
+        ("replace", "/machine/network", "{nameservers: [192.0.2.53]}", "{interfaces: [{vip: {ip: 192.0.2.10}}]}"),
+        ("replace", "/machine/network/interfaces/0", "{dhcp: true}", "{dhcp: true, vip: {ip: 192.0.2.10}}"),
+        ("add", "/machine/features", "{rbac: true}", "{kubePrism: {enabled: true}}"),
+        ("add", "/cluster/etcd/extraArgs", "{log-level: info}", "{election-timeout: 3000}"),
+    ],
+    ids=["network", "interface", "KubePrism", "flag"],
+)
+def test_a_json_patch_is_a_gap_if_it_discards_a_setting(base, operation, path, planted, clean):
+    assert not discards(base, f"- {{op: {operation}, path: {path}, value: {clean}}}")
+    assert discards(base, f"- {{op: {operation}, path: {path}, value: {planted}}}")
+
+
+def test_a_json_patch_discards_nothing_that_it_inserts_or_adds_later():
+    insertion = "- {op: add, path: /machine/network/interfaces/0, value: {dhcp: true}}"
+    parent = "- {op: add, path: /cluster/etcd/extraArgs, value: {}}"
+    flag = "- {op: add, path: /cluster/etcd/extraArgs/election-timeout, value: 3000}"
+    assert not discards(PATCHED, f"{insertion}\n{parent}\n{flag}")
+    assert discards(PATCHED, f"{flag}\n{parent}")
+
+
+def test_a_json_patch_escapes_the_slash_in_the_label_of_the_zone():
+    patch = "- {op: add, path: /machine/nodeLabels/topology.kubernetes.io~1zone, value: a}"
+    assert [*read({"talconfig.yaml": PATCHED, "patches/etcd.yaml": patch}).facts.unplaced_zones] == ["a"]
+
+
+@pytest.mark.parametrize("name", ["a.yaml", "z.yaml"])
+def test_a_patch_overrides_its_base_whatever_its_name(name):
+    base = FULL.replace("type:", "features: {kubePrism: {enabled: true}}, type:")
+    spec = read({"base.yaml": base, name: "machine: {features: {kubePrism: {enabled: false}}}"})
+    assert spec.plane.node_endpoint.kind == "etcd-session"
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        lambda text: f"cluster: {{inlineManifests: [{{name: a, contents: {text}}}]}}",
+        lambda text: make_document("KubeInlineManifest", f"manifest: {text}"),
+    ],
+    ids=["configuration", "document"],
+)
+@pytest.mark.parametrize(
+    ("group", "resource", "gaps"),
+    [("'*'", "leases", ["webhooks"]), ("''", "pods", ["pod-webhooks"]), ("example.org", "'*'", []), ("[", "", ["webhooks"])],
+    ids=["leases", "pods", "unrelated", "broken"],
+)
+def test_a_webhook_in_an_inline_manifest_is_a_gap_if_it_could_matter(wrap, group, resource, gaps):
+    manifest = f"kind: MutatingWebhookConfiguration\nwebhooks:\n- rules: [{{apiGroups: [{group}], resources: [{resource}]}}]"
+    assert list_patch_gaps(TALCONFIG, wrap(json.dumps(manifest))) == gaps
+
+
+@pytest.mark.parametrize(("authorizer", "gaps"), [("type: RBAC", []), ("webhook: {timeout: 3s}", ["authorizationConfig"])])
+def test_an_authorizer_of_talos_is_a_gap_if_it_is_a_webhook(authorizer, gaps):
+    assert list_patch_gaps(TALCONFIG, f"cluster: {{apiServer: {{authorizationConfig: [{{{authorizer}}}]}}}}") == gaps
+
+
+@pytest.mark.parametrize("patch", ["machine:\n  nodeLabels:", make_document("KubeNode", "labels:")], ids=["machine", "document"])
+@pytest.mark.parametrize(("zones", "count"), [("ab", 2), ("aa", 0), (["$ZONE", "$ZONE"], 1)], ids=["two", "one", "variable"])
+def test_the_zones_of_patches_are_a_gap_if_there_may_be_several(patch, zones, count):
+    texts = {f"{number}.yaml": f"{patch} {{topology.kubernetes.io/zone: {zone}}}" for number, zone in enumerate(zones)}
+    spec = read(texts | {"talconfig.yaml": f"{TALCONFIG}patches: ['@0.yaml', '@1.yaml']"})
+    assert (len(spec.aggravations), spec.unmodelled) == (count, ())
+    assert list_gaps(read({"plane.yaml": "from: [.]\nzones: {a: {control-plane: 1}}"}, "repo/plane.yaml")) == []
 
 
 def make_talos_nodes(*ids, authority):
