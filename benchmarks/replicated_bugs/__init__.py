@@ -4,5 +4,6 @@ Each bug of bugs.toml is a switch of a front, which stands before each member of
 The recipe is read from docs/conform.md. Only its ports and its script `member` are changed. ETCD must pass without a bug, which
 the runs named `none` check. After Ctrl-C, the runs that have begun still go on to their end, and then stop their members.
 
-The trial is model-labelled: a language model that had not read the checks drew the bugs and planted them.
+The trial is model-labelled: a language model that had not read the checks drew the bugs and planted them. The recipe
+and its clients have been improved with knowledge of these bugs, so a run today is no longer blind.
 """
