@@ -17,6 +17,7 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
@@ -172,8 +173,7 @@ class Presenter(Generic[DetailsT_co]):
             scope = tuple(text for text in part.scope if text not in shared)
             size = Note("sizes", (", ".join(part.counts),) if part.counts else ())
             named.append(name_input(structs.replace(part, scope=scope, notes=(*part.notes, size)), presenter.page_title))
-        releases = dict.fromkeys(opening.format_release(presenter.result) for presenter in presenters)
-        return structs.replace(merge(named), counts=(count_passed(presenters), *filter(None, releases)))
+        return structs.replace(merge(named), counts=list_joint_counts(presenters))
 
     def list_problems(self) -> Iterable[Problem]:
         """Yield each cause of bad news. A result that has not passed has at least one."""
@@ -283,6 +283,13 @@ class Presenter(Generic[DetailsT_co]):
 
 AnyPresenter = Presenter[Details]
 Present = Callable[[Result], AnyPresenter]
+
+
+def list_joint_counts(presenters: Sequence[AnyPresenter]) -> tuple[str, ...]:
+    """Return the counts in the last line about several results. It has the skipped lines, which may be damaged events."""
+    skipped = sum(getattr(presenter.result.details, "skipped_lines", 0) or 0 for presenter in presenters)
+    releases = dict.fromkeys(opening.format_release(presenter.result) for presenter in presenters)
+    return count_passed(presenters), *filter(None, (format_count(skipped, "skipped line") if skipped else "", *releases))
 
 
 def count_passed(presenters: Sequence[AnyPresenter]) -> str:

@@ -12,8 +12,7 @@ from msgspec import structs
 from kubeproof.conformance.report.diagnosis import Diagnosis, merge
 from kubeproof.conformance.report.features import diagnose_acceptance
 from kubeproof.conformance.report.fields import get_kept_time
-from kubeproof.conformance.report.opening import format_release
-from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
+from kubeproof.conformance.report.presenter import AnyPresenter, list_joint_counts
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.run.releases import choose_release
 
@@ -37,8 +36,7 @@ def diagnose_all(presenters: Sequence[AnyPresenter], *, is_named: bool = False) 
     if acceptances := [*diagnose_acceptance(presenter.result for presenter in presenters)]:
         whole = merge([whole, *acceptances])
     if len(parts) > 1:
-        releases = dict.fromkeys(format_release(presenter.result) for presenter in presenters)
-        return structs.replace(whole, counts=(count_passed(presenters), *filter(None, releases)))
+        return structs.replace(whole, counts=list_joint_counts(presenters))
     return whole
 
 

@@ -341,3 +341,10 @@ def test_a_pass_counts_the_lines_that_are_no_events(tmp_path, text, counts):
     closing = run(["check", str(path)]).stdout.splitlines()[-1]
     assert closing.startswith("passed")
     assert re.findall(r"\d+ skipped lines?", closing) == counts
+
+
+def test_a_pass_of_several_traces_counts_the_skipped_lines_of_all(tmp_path):
+    for name, text in {"a": "Killed\n", "b": "", "c": "Killed\nagain\n"}.items():
+        (tmp_path / name).write_text(FACTS + text)
+    closing = run(["check", *(str(tmp_path / name) for name in "abc")]).stdout.splitlines()[-1]
+    assert closing.startswith("passed (3 of 3 checks passed, 3 skipped lines, ")
