@@ -69,7 +69,8 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
     tally = run_sweep(plan, limits, executor, scenario.forbid)
     account = tally.make_account()
     is_complete = tally.faults is not None and tally.tried == len(tally.faults)
-    if tally.violation and not is_complete:
+    # A violation cuts its own branch short, even if that is the last one. A forbidden hazard does not.
+    if tally.violation and not (is_complete and tally.violation.finding.excuse):
         account.gaps.append(Gap(GapKind.STOPPED, "the sweep has stopped at its first violation"))
     elif tally.faults == []:
         account.gaps.append(Gap(GapKind.UNCHECKED, "the selected moments of this schedule have no fault of these kinds"))

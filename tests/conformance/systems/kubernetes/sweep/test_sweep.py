@@ -154,6 +154,12 @@ FAILOVER_MISTAKES = {
 """For rows of failover.tsv: a branch of the full job (with its position among its like), the violation, and the fault's words."""
 
 
+def plant_row(id_):
+    rows = csv.DictReader((ROOT / "benchmarks/mutants/failover.tsv").read_text().splitlines(), delimiter="\t")
+    [row] = [row for row in rows if row["id"] == id_]
+    return plant(row["file"].removeprefix("impl/"), row["old"], row["new"], int(row["line"]))
+
+
 @cache
 def survey_scenario(name):
     plan = make_plan(**load(name).options)
@@ -165,17 +171,23 @@ def test_the_full_job_has_a_branch_in_which_a_leader_depends_on_its_lists(id_):
     (scenario, kind, component, collection, position), violated, words = FAILOVER_MISTAKES[id_]
     plan, found = survey_scenario(scenario)
     fault = [each for each in found if each.kind == kind and re.fullmatch(rf"{component}-\d/{collection}", each.target)][position]
-    rows = csv.DictReader((ROOT / "benchmarks/mutants/failover.tsv").read_text().splitlines(), delimiter="\t")
-    [row] = [row for row in rows if row["id"] == id_]
 
     branch = Branch(plan)
-    with plant(row["file"].removeprefix("impl/"), row["old"], row["new"], int(row["line"])):
+    with plant_row(id_):
         findings = tell_branch(branch, fault, Limits()).findings
     assert [finding.property for finding in findings if not finding.excuse] == [violated]
 
     story = tell_branch(Branch(plan), fault, Limits())
     assert story.findings == []
     assert any(step.sentence.endswith(words) for step in story.steps)
+
+
+def test_convergence_does_not_hold_if_a_violation_ends_the_last_branch(keep_faults):
+    keep_faults(lambda _, found: [each for each in found if re.fullmatch(r"kube-scheduler-\d/nodes", each.target)][:1])
+    with plant_row("listed-bound-pods-not-counted"):
+        result = explore("sweep-scaling", [], Limits())
+    assert (result.verdict, result.details.complete) == (Verdict.VIOLATED, True)
+    assert result.details.properties.get("convergence") != Verdict.HOLDS
 
 
 def test_a_cluster_that_never_reaches_its_goal_is_a_violation(monkeypatch):
