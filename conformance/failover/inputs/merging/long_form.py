@@ -18,6 +18,7 @@ When several files describe the same thing, they are combined by these rules:
 
 from __future__ import annotations
 
+from math import ceil
 from typing import Any
 
 from msgspec import structs
@@ -34,9 +35,11 @@ from kubeproof.conformance.failover.inputs.merging.versions import find_reported
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_name, parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     MACHINE_ZONES,
+    TAINTS,
     ZONE_LABELS,
     Facts,
     Machine,
+    Switch,
     Tree,
     Value,
     add_source,
@@ -93,10 +96,13 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
         for name, machine in inventory.machines.items()
     }
     merge_taints(tree, inventory, facts, given)
+    _note_disagreements(tree, stated, facts)
     if given.zones or given.machines or facts.nodes:  # These take the place of the zones that an installer's file mentions.
         facts.gaps.pop(MACHINE_ZONES, None)
     else:
         _note_unplaced_zones(inventory, facts)
+        if given.failures is None or {"zone_loss", "partition"} & {*given.failures}:
+            _note_crowded_domains(inventory, facts)
     tree["versions"] = merge_versions(inventory, facts, stated, version)
     merge_clients(tree, inventory, facts)
     _hoist_common(tree)
@@ -111,6 +117,27 @@ def _note_unplaced_zones(inventory: Inventory, facts: Facts) -> None:
     for zone, source in facts.unplaced_zones.items():
         if len(zones) > 1 or has_variable(zone):
             facts.add_gap(ZONE_LABELS, f"which machines have the zone at {source} (write `zones` or `machines`)")
+
+
+def _note_crowded_domains(inventory: Inventory, facts: Facts) -> None:
+    """KubeadmControlPlane spreads its machines evenly. Note if the fullest domain has more than the cluster can lose."""
+    servers = inventory.list_running(API_SERVER)
+    is_stacked = any(ETCD in machine.runs for machine in servers)
+    spare = (len(servers) - 1) // 2 if is_stacked else len(servers) - 1
+    for eligible, source in facts.failure_domains:
+        fullest = ceil(len(servers) / max(eligible, 1))
+        if fullest > max(spare, 1):  # The loss of a single machine is tried anyway.
+            share = f"{fullest} of the {len(servers)} control-plane nodes"
+            facts.add_gap(ZONE_LABELS, f"the loss of a failure domain at {source}, which may have {share} (write `zones`)")
+
+
+def _note_disagreements(tree: Tree, stated: Tree, facts: Facts) -> None:
+    """Documents of Talos that disagree may be for different machines, or be applied in either order."""
+    for key, switches in facts.switches.items():
+        on, off = (switches.get(Switch(max(switches).is_patch, is_on)) for is_on in (True, False))
+        if on and off and key in tree and key not in stated:
+            name, subject = (TAINTS, "scheduling on control-plane nodes") if key == SCHEDULABLE else ("patches", "KubePrism")
+            facts.add_gap(name, f"{subject}, which is on at {on} and off at {off} (write `{key}`)")
 
 
 def _locate(field: Field) -> Any:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from kubeproof.conformance.failover.inputs.readers import kubeadm, shapes
-from kubeproof.conformance.failover.inputs.readers.facts import MACHINE_ZONES, PROVIDED, Facts, Value
+from kubeproof.conformance.failover.inputs.readers.facts import MACHINE_ZONES, PROVIDED, Facts, FailureDomains, Value
 from kubeproof.conformance.failover.inputs.readers.shapes import ANY, SCALAR, Shape
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.failover.inputs.records import Source
@@ -88,6 +88,7 @@ def read(facts: Facts, document: Field) -> bool:
             facts.add_api_address(spec.get("controlPlaneEndpoint", "host") or document.rewrite(PROVIDED))
             shapes.check(facts, spec.get("controlPlaneEndpoint"), {"host": SCALAR})
             _note_zones(facts, spec.get("failureDomains"))
+            _count_domains(facts, spec.get("failureDomains"))
         case _:
             return False
     shapes.check(facts, document, {"spec": SPECS.get(document.get("kind").text, {})})
@@ -144,6 +145,14 @@ def _read_rollout(facts: Facts, spec: Field) -> None:
 def _note_zones(facts: Facts, domains: Field) -> None:
     if domains:
         facts.add_gap(MACHINE_ZONES, f"the failure domains at {domains.source} (write `zones`)")
+
+
+def _count_domains(facts: Facts, domains: Field) -> None:
+    """Providers have a mapping or a list. Some mark the domains of the control plane, and the others let it use all."""
+    entries = [*map(domains.get, domains.list_keys())] or domains.list_items()
+    if len(entries) > 1 or (isinstance(domains.value, str) and has_variable(domains.text)):
+        marks = [entry.get("controlPlane").text for entry in entries]
+        facts.failure_domains.append(FailureDomains(marks.count("true") if any(marks) else len(entries), domains.source))
 
 
 def _check_command(facts: Facts, command: Field) -> None:

@@ -145,6 +145,21 @@ class Replacement(NamedTuple):
     source: Source
 
 
+class FailureDomains(NamedTuple):
+    """The zones of a cluster of Cluster API, if there may be several."""
+
+    eligible: int
+    """The number of those that are certain to take control-plane machines."""
+    source: Source
+
+
+class Switch(NamedTuple):
+    """What one document of Talos says about a setting that is on or off. Of two switches, the greater one prevails."""
+
+    is_patch: bool
+    is_on: bool
+
+
 class ClientAddress(NamedTuple):
     """The host at which a client is told to reach the API. Only the file of a kubelet names its machine."""
 
@@ -192,6 +207,7 @@ class Facts:
     """The keys of the labels that an installer's files give to some nodes."""
     unplaced_zones: dict[str, Source] = field(default_factory=dict)
     """The zones in the documents of Talos that are for no particular machine."""
+    failure_domains: list[FailureDomains] = field(default_factory=list)
     counts: dict[str, Value] = field(default_factory=dict)
     """The numbers of `control-plane` nodes and of `workers`."""
     members: list[Machine] = field(default_factory=list)
@@ -224,8 +240,8 @@ class Facts:
     embedded: list[Text] = field(default_factory=list)
     """The files inside other files that are still to be read."""
     patches: list[PatchFile] = field(default_factory=list)
-    patched_keys: set[str] = field(default_factory=set)
-    """Those of `keys` that a patch of Talos has set."""
+    switches: dict[str, dict[Switch, Source]] = field(default_factory=dict)
+    """All that the documents of Talos say about some of `keys`."""
     replaceable: set[str] = field(default_factory=set, repr=False)
     """The paths of the settings of Talos that could change a failover."""
     replacements: list[Replacement] = field(default_factory=list, repr=False)

@@ -16,6 +16,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     Machine,
     PatchFile,
     Provider,
+    Switch,
     Tree,
     Value,
     add_source,
@@ -107,7 +108,7 @@ def read(facts: Facts, document: Field) -> bool:
         shapes.check(facts, document, {"name": SCALAR})
         _read_vip(facts, document.get("name"))
     elif kind == "KubePrismConfig":
-        facts.keys["node-endpoint"] = KUBE_PRISM
+        _set_key(facts, "node-endpoint", KUBE_PRISM, document.source, is_patch=True)
     elif kind in KINDS:
         shapes.check(facts, document, _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE, "startupProbes": SWITCH})
         _read_component(facts, KINDS[kind], document, Extent.PATCH, "")
@@ -150,7 +151,8 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))
     machine = Machine(own.get("network", "hostname").text, document.source, {KUBELET})
     _read_interfaces(facts, own.get("network", "interfaces"), machine)
-    if own.get("type").text not in ("worker", "join"):
+    is_worker = own.get("type").text in ("worker", "join")
+    if not is_worker:
         for component, key in SECTIONS.items():
             if own.get("controlPlane", key, "disabled").text != "true":
                 machine.runs.add(component)
@@ -165,23 +167,25 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     if taints or is_whole:  # A patch without a type may be for any machine.
         registration.register(facts, machine if own.get("type") else Machine(machine.name, machine.source), taints)
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
-    _read_scheduling(facts, cluster, is_patch=not is_whole)
+    if not is_worker:
+        _read_scheduling(facts, cluster, is_patch=not is_whole)
     prism = own.get("features", "kubePrism", "enabled")
     if prism.text == "true":
-        _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, is_patch=not is_whole)
+        _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, prism.source, is_patch=not is_whole)
     elif prism.text == "false" or (is_whole and not prism):
-        _set_key(facts, "node-endpoint", Value(None, prism.source), is_patch=not is_whole)
+        _set_key(facts, "node-endpoint", Value(None, prism.source), prism.source, is_patch=not is_whole)
     for manifest in (*own.get("pods").list_items(), *cluster.get("inlineManifests").list_items()):
         talos_kinds.note_webhooks(facts, manifest.get("contents"))
         if "kube-vip" in manifest.text:
             facts.add_gap("files", f"kube-vip at {manifest.source} (give its manifest as a file)")
 
 
-def _set_key(facts: Facts, key: str, value: Tree | Value, *, is_patch: bool) -> None:
-    """A patch overrides its base, whichever of them is read first."""
-    if is_patch:
-        facts.patched_keys.add(key)
-    if is_patch or key not in facts.patched_keys:
+def _set_key(facts: Facts, key: str, value: Tree | Value, source: Source, *, is_patch: bool) -> None:
+    """A patch overrides its base, whichever of them is read first. long_form.py reports equals that disagree."""
+    switch = Switch(is_patch, is_on=not isinstance(value, Value) or bool(value.content))
+    switches = facts.switches.setdefault(key, {})
+    switches.setdefault(switch, source)
+    if switch == max(switches):
         facts.keys[key] = value
 
 
@@ -228,7 +232,8 @@ def _read_probes(facts: Facts, document: Field) -> None:
 
 def _read_scheduling(facts: Facts, cluster: Field, *, is_patch: bool) -> None:
     if allowed := cluster.get("allowSchedulingOnControlPlanes") or cluster.get("allowSchedulingOnMasters"):
-        _set_key(facts, "schedulable-control-plane", Value(allowed.text == "true", allowed.source), is_patch=is_patch)
+        value = Value(allowed.text == "true", allowed.source)
+        _set_key(facts, "schedulable-control-plane", value, allowed.source, is_patch=is_patch)
 
 
 def _read_interfaces(facts: Facts, interfaces: Field, machine: Machine) -> None:

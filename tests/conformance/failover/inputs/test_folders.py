@@ -390,6 +390,55 @@ def test_a_patch_overrides_its_base_whatever_its_name(name):
     base = FULL.replace("type:", "features: {kubePrism: {enabled: true}}, type:")
     spec = read({"base.yaml": base, name: "machine: {features: {kubePrism: {enabled: false}}}"})
     assert spec.plane.node_endpoint.kind == "etcd-session"
+    assert "patches" not in spec.ignorable
+
+
+@pytest.mark.parametrize("base", ["", f"{MACHINE}\n---\n"], ids=["alone", "with a base"])
+@pytest.mark.parametrize("values", [("true", "false"), ("false", "true"), ("true", "true"), ("false", "false")], ids="-".join)
+@pytest.mark.parametrize(
+    ("patch", "gap", "answer"),
+    [
+        ("machine: {features: {kubePrism: {enabled: VALUE}}}", "patches", "node-endpoint: null"),
+        ("cluster: {allowSchedulingOnControlPlanes: VALUE}", "taints", "schedulable-control-plane: false"),
+    ],
+    ids=["KubePrism", "scheduling"],
+)
+def test_patches_that_disagree_are_a_gap_until_the_description_decides(base, values, patch, gap, answer):
+    texts = {f"{number}.yaml": base + patch.replace("VALUE", value) for number, value in enumerate(values)}
+    assert (gap in read(texts).facts.gaps) == (values[0] != values[1])
+    assert gap not in read({"plane.yaml": f"from: [0.yaml, 1.yaml]\n{answer}"}, "repo/plane.yaml").facts.gaps
+
+
+@pytest.mark.parametrize(("role", "is_gap"), [("controlplane", True), ("worker", False)])
+def test_a_worker_has_no_say_in_the_scheduling_on_control_plane_nodes(role, is_gap):
+    allowing = MACHINE.replace("cluster: {", "cluster: {allowSchedulingOnControlPlanes: true, ")
+    spec = read({"a.yaml": allowing, "b.yaml": allowing.replace("true", "false").replace("controlplane", role)})
+    assert ("taints" in spec.facts.gaps) == is_gap
+
+
+@pytest.mark.parametrize(
+    ("replicas", "domains", "keys", "is_gap"),
+    [
+        (3, "[{name: a}, {name: b}]", "", True),
+        (5, "{a: {}, b: {}}", "", True),
+        (3, "{a: {controlPlane: true}, b: {controlPlane: true}, c: {controlPlane: false}}", "", True),
+        (3, "'${DOMAINS}'", "", True),
+        (3, "[a, b, c]", "", False),
+        (5, "[a, b, c]", "", False),
+        (1, "[a, b]", "", False),
+        (3, "[{name: '${ZONE}'}]", "", False),
+        (3, "[a, b]", "zones: {a: {control-plane: 2}, b: {control-plane: 1}}", False),
+        (3, "[a, b]", "failures: [machine_loss]", False),
+        (3, "[a, b]", "etcd: managed", False),
+    ],
+    ids=["list", "mapping", "marked", "variable", "spread", "minority", "single", "one zone", "described", "untried", "managed"],
+)
+def test_failure_domains_are_a_gap_if_the_cluster_cannot_lose_one(replicas, domains, keys, is_gap):
+    plane = f"apiVersion: controlplane.cluster.x-k8s.io/v1beta1\nkind: KubeadmControlPlane\nspec: {{replicas: {replicas}}}"
+    cluster = f"apiVersion: infrastructure.cluster.x-k8s.io/v1beta1\nkind: DockerCluster\nspec: {{failureDomains: {domains}}}"
+    texts = {"cluster.yaml": f"{plane}\n---\n{cluster}", "plane.yaml": f"from: [cluster.yaml]\nendpoint: balancer\n{keys}"}
+    spec = read(texts, "repo/plane.yaml")
+    assert (len(spec.aggravations), spec.unmodelled) == (is_gap, ())
 
 
 @pytest.mark.parametrize(
