@@ -114,7 +114,7 @@ def _forget_unused(recording: Recording) -> None:
         forget_versions((response.range, *results))
 
 
-def _find_early_progress(watches: Iterable[Watch]) -> Iterator[Finding]:
+def _find_early_progress(watches: Iterable[Watch]) -> Iterator[AnyFinding]:
     """etcd's client resumes after a notification, so one before the start of a watch makes it repeat events (etcd#20221).
 
     The checker cannot require this of every history: on a shared stream, a notification may be older than the watch.
