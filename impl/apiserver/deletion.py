@@ -17,7 +17,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.storage import NotFound, Operation, PreconditionFailed, Preconditions
 from kubeproof.impl.apiserver.strategy import Object
-from kubeproof.impl.apiserver.writes import conflict, not_found, read
+from kubeproof.impl.apiserver.writes import conflict, not_found
 
 
 def delete(target: Target, options: DeleteOptions, admission: Admission, context: Context) -> Operation[tuple[Object, bool]]:
@@ -26,8 +26,12 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
     Returns also whether it is gone.
     """
     context = replace(context, dry_run=context.dry_run or options.dry_run, options=options.given)
+    marked: Object | None = None
     while True:
-        old = yield from read(target)
+        try:
+            old = yield from storage.get(target.key)
+        except NotFound:
+            return _answer_lost_race(target, marked), True
         _check(target, options._replace(uid=None) if context.bugs.uid_of_deletion_ignored else options, old)
         write = Write(target, None, (yield from in_version(target.kind, old, context)))
         yield from admission.validate(write, context)
@@ -41,6 +45,7 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
                 raise _report_lost_version(target, old)
             if last is not old:
                 last = yield from storage.replace(target.key, last, old)
+                marked = last
             if stays:
                 yield from admission.finish(Write(target, last, old), context)
                 return (yield from in_version(target.kind, last, context)), False
@@ -51,7 +56,7 @@ def delete(target: Target, options: DeleteOptions, admission: Admission, context
         except PreconditionFailed:
             continue
         except NotFound:
-            raise not_found(target) from None
+            return _answer_lost_race(target, marked), True
         yield from admission.finish(write, context)
         return _answer(target, last), True
 
@@ -133,6 +138,13 @@ def _dry_answer(target: Target, old: Object, last: Object, *, stays: bool) -> Ob
     if _drops_last_finalizer(old, last):
         return encode(target.kind.empty({}))
     return _answer(target, encode(last))
+
+
+def _answer_lost_race(target: Target, marked: Object | None) -> Object:
+    """A deletion that has marked its object succeeds even if another request removes it first (Store.Delete, ignoreNotFound)."""
+    if marked is None:
+        raise not_found(target) from None
+    return _answer(target, marked)
 
 
 def _answer(target: Target, value: Object) -> Object:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import count
 from typing import Any
 
 import pytest
@@ -12,7 +13,7 @@ from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import Request as StoreRequest
 from kubeproof.impl.store.requests import Response as StoreResponse
 from kubeproof.impl.store.requests import TxnRequest
-from tests.impl.apiserver.client import MAPS, Client, causes, names
+from tests.impl.apiserver.client import MAPS, Client, causes, in_default, names
 
 KEEP = {"finalizers": ["example.com/keep"]}
 
@@ -22,12 +23,13 @@ def client() -> Client:
     return Client()
 
 
-def interfered(client: Client, monkeypatch: pytest.MonkeyPatch, interfere: Callable[[], object]) -> None:
-    """Let something happen between the next request's read and its write."""
+def interfered(client: Client, monkeypatch: pytest.MonkeyPatch, interfere: Callable[[], object], after: int = 0) -> None:
+    """Let something happen just before a write of the next request, which has already made `after` others."""
     answer = client.server.access_store
+    writes = count()
 
     def interrupted(request: StoreRequest) -> StoreResponse | StoreError:
-        if isinstance(request, TxnRequest):
+        if isinstance(request, TxnRequest) and next(writes) == after:
             monkeypatch.undo()
             interfere()
         return answer(request)
@@ -54,6 +56,16 @@ def test_a_corrected_deletion_that_loses_a_race_sees_new_finalizers(monkeypatch:
     interfered(client, monkeypatch, lambda: client.patch(f"{MAPS}/a", {"metadata": KEEP}))
     assert client.send("DELETE", f"{MAPS}/a")[1]["metadata"]["deletionTimestamp"]
     assert names(client.get(MAPS)) == ["a"]
+
+
+@pytest.mark.parametrize(("writes", "code"), [(0, 404), (1, 200)])
+def test_a_deletion_that_loses_a_race_succeeds_if_it_has_marked_its_pod(client, monkeypatch, writes, code):
+    pods = in_default("pods")
+    client.send("POST", in_default("serviceaccounts"), {"metadata": {"name": "default"}})
+    assert client.send("POST", pods, {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "a", "image": "a"}]}})[0] == 201
+    interfered(client, monkeypatch, lambda: client.send("DELETE", f"{pods}/a"), after=writes)
+    assert client.send("DELETE", f"{pods}/a")[0] == code
+    assert names(client.get(pods)) == []
 
 
 def test_a_dry_run_changes_nothing(client: Client) -> None:

@@ -6,7 +6,7 @@ the request was sent, up to the present. A write also has to account for what it
 | the client is told | its request has changed the object |
 |---|---|
 | success | once, to the version in the response; or not at all, if a state already was as requested |
-| a rejection (4xx) | never, not even after the response |
+| a rejection (4xx) | never, not even after the response; but a deletion may mark a pod before it meets a conflict |
 | nothing, or 5xx | at most once |
 
 Kubernetes keeps these, since it repeats no write of which it does not know the outcome. The client of etcd retries a write only
@@ -39,6 +39,7 @@ NO_EFFECT = "rejected_write_has_no_effect"
 JUSTIFIED = "rejection_is_justified"
 LIST_CONSISTENT = "list_consistent"
 CONDITIONAL = "cas_no_lost_update"
+CONFLICT = 409
 REJECTED = range(400, 500)
 SUCCEEDED = range(200, 300)
 
@@ -130,6 +131,9 @@ class Responses:
 
     def _check_no_effect(self, exchange: Exchange) -> None:
         made = [write for write, makers in exchange.changes if all(maker.code in REJECTED for maker in makers)]
+        if exchange.call.request.method == "DELETE" and exchange.code == CONFLICT:
+            # Store.Delete checks the preconditions again after it has marked a pod for immediate removal.
+            made = [write for write in made if at(write.new or {}, "metadata", "deletionGracePeriodSeconds") != 0]
         effect = f"{exchange.describe()} is rejected with {exchange.code}, but has taken effect at resourceVersion"
         self._report(NO_EFFECT, f"{effect} {made[0].revision}" if made else "")
 
