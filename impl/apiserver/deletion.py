@@ -141,10 +141,14 @@ def _dry_answer(target: Target, old: Object, last: Object, *, stays: bool) -> Ob
 
 
 def _answer_lost_race(target: Target, marked: Object | None) -> Object:
-    """A deletion that has marked its object succeeds even if another request removes it first (Store.Delete, ignoreNotFound)."""
+    """A deletion that has marked its object succeeds even if another request removes it first (Store.Delete, ignoreNotFound).
+
+    It returns the object as it has handed it to the storage, which has cleared the resourceVersion (PrepareObjectForStorage).
+    """
     if marked is None:
         raise not_found(target) from None
-    return _answer(target, marked)
+    unversioned = {field: each for field, each in marked["metadata"].items() if field != "resourceVersion"}
+    return _answer(target, marked | {"metadata": unversioned})
 
 
 def _answer(target: Target, value: Object) -> Object:

@@ -64,7 +64,10 @@ def test_a_deletion_that_loses_a_race_succeeds_if_it_has_marked_its_pod(client, 
     client.send("POST", in_default("serviceaccounts"), {"metadata": {"name": "default"}})
     assert client.send("POST", pods, {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "a", "image": "a"}]}})[0] == 201
     interfered(client, monkeypatch, lambda: client.send("DELETE", f"{pods}/a"), after=writes)
-    assert client.send("DELETE", f"{pods}/a")[0] == code
+    status, answer = client.send("DELETE", f"{pods}/a")
+    assert status == code
+    assert ("deletionTimestamp" in answer["metadata"]) == (code == 200)
+    assert "resourceVersion" not in answer["metadata"]
     assert names(client.get(pods)) == []
 
 

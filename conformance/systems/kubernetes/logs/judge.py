@@ -45,7 +45,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSo
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
-from kubeproof.conformance.systems.kubernetes.logs.history import races
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.readers.lines import DECODING_ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
@@ -231,8 +230,6 @@ class LogChecker:
                 self.findings.count("revision_unique")
                 return version
             if _is_same_object(version, sighting):
-                if not version.change & sighting.change:
-                    races.correct_by_sighting(version, sighting)
                 for method in self._methods("sighted_again"):
                     method(version, sighting)
                 _refine(version, sighting)
@@ -254,8 +251,6 @@ class LogChecker:
         while self._marks:
             self._merge_graceful_deletion(*self._marks.pop(0))
         for version in self._open:
-            if version.change == DELETED and (before := history.latest[version.life.resource].get(version.life.name)):
-                races.correct_by_removal(before, version)
             fullest = version.fullest
             decode, methods = self._for_resource(version.life.resource)
             try:

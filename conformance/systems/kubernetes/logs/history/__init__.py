@@ -1,7 +1,7 @@
 """Reconstructs what happened to each object from the facts of all logs.
 
 history.py has the chain of versions of each object, and knows where that chain has no gap. The rules of logs/rules/ read it
-directly. Start there. races.py corrects it where a response only seems to show a removal.
+directly. Start there.
 
 The other modules convert it into the stream of writes that the shared rules about controllers (kubernetes/rules/) expect:
 

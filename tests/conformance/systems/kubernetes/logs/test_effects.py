@@ -240,24 +240,18 @@ def test_the_later_of_two_deletions_returns_the_version_that_it_has_read(is_mark
     assert violated(move_on(move_on(logs))) == property_
 
 
-def race_to_delete(lasts_s, with_status=False):
-    """One deletion marks a pod, takes so long, and returns the marked version. Another one removes the pod."""
+@pytest.mark.parametrize("files", [AUDIT, WATCHED])
+@pytest.mark.parametrize("has_version", [False, True])
+def test_a_deletion_that_another_overtakes_returns_its_marked_pod_without_a_version(files, has_version):
+    """With a version, the response would claim a removal of its own."""
     logs = with_pods("n/a")
     logs.write("admin", "pods", "n/a", spec={}, metadata=MARKED | {"deletionGracePeriodSeconds": 0})
-    logs.audit[-1] |= {"verb": "delete", "requestObject": {}, "stageTimestamp": time(logs.now + lasts_s)}
-    logs.delete("admin", "pods", "n/a", with_status=with_status)
+    logs.audit[-1] |= {"verb": "delete", "requestObject": {}, "stageTimestamp": time(logs.now + 12)}
+    if not has_version:
+        del logs.audit[-1]["responseObject"]["metadata"]["resourceVersion"]
+    logs.delete("admin", "pods", "n/a")
     logs.audit[-1]["requestObject"] = {}
-    return move_on(move_on(logs))
-
-
-@pytest.mark.parametrize("with_status", [True, False])
-@pytest.mark.parametrize("files", [AUDIT, WATCHED])
-def test_a_deletion_that_another_overtakes_returns_the_version_that_it_has_marked(files, with_status):
-    assert violated(race_to_delete(12, with_status), files) is None
-
-
-def test_a_pod_is_not_removed_again_long_after_its_deletion_has_returned():
-    assert violated(race_to_delete(0), AUDIT) == "no_change_after_delete"
+    assert bool(violated(move_on(move_on(logs)), files)) == has_version
 
 
 @pytest.mark.parametrize("is_concurrent", [True, False])
