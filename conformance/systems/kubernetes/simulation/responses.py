@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 
 from msgspec import json
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, is_deleted, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation.commits import (
     Commits,
@@ -133,7 +133,7 @@ class Responses:
         made = [write for write, makers in exchange.changes if all(maker.code in REJECTED for maker in makers)]
         if exchange.call.request.method == "DELETE" and exchange.code == CONFLICT:
             # Store.Delete checks the preconditions again after it has marked a pod for immediate removal.
-            made = [write for write in made if at(write.new or {}, "metadata", "deletionGracePeriodSeconds") != 0]
+            made = [write for write in made if not _marks_for_removal(write)]
         effect = f"{exchange.describe()} is rejected with {exchange.code}, but has taken effect at resourceVersion"
         self._report(NO_EFFECT, f"{effect} {made[0].revision}" if made else "")
 
@@ -197,3 +197,8 @@ class Responses:
         else:
             problem = (difference := describe_difference(body["items"], stored)) and f"with {difference}"
         self._report(LIST_CONSISTENT, problem and f"{told} at resourceVersion {version}, {problem}")
+
+
+def _marks_for_removal(write: Write) -> bool:
+    """Whether a write leaves a pod that neither a grace period nor a finalizer keeps."""
+    return write.kind == "pods" and at(write.new, "metadata", "deletionGracePeriodSeconds") == 0 and not finalizers(write.new)

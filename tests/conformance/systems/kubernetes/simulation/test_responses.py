@@ -102,12 +102,15 @@ def test_only_a_write_with_an_unknown_outcome_may_take_effect_after_its_response
     assert monitors.violated == violated
 
 
-@pytest.mark.parametrize(("grace", "code", "is_allowed"), [(0, 409, True), (0, 404, False), (30, 409, False), (None, 409, False)])
-def test_only_a_deletion_that_has_yet_to_remove_its_marked_pod_can_meet_a_conflict(grace, code, is_allowed):
+@pytest.mark.parametrize(
+    ("grace", "finalizers", "code", "is_allowed"),
+    [(0, [], 409, True), (0, ["x"], 409, False), (0, [], 404, False), (30, [], 409, False), (None, [], 409, False)],
+)
+def test_only_a_deletion_that_has_yet_to_remove_its_marked_pod_can_meet_a_conflict(grace, finalizers, code, is_allowed):
     monitors = Monitors()
     exchange = monitors.send("DELETE", "/a", 6)
     marked = pod("a", 7)
-    marked["metadata"]["deletionGracePeriodSeconds"] = grace
+    marked["metadata"] |= {"deletionGracePeriodSeconds": grace, "finalizers": finalizers}
     monitors.responses.take_write(Write("", "pods", A4, None if grace is None else marked, revision=7), [exchange.call.request])
     monitors.responses.take_response("server", exchange, Response(code, {}))
     assert monitors.violated == (set() if is_allowed else {"rejected_write_has_no_effect"})
