@@ -231,8 +231,8 @@ class _Discovery:
                 self.read(known[path])
             if path not in known:
                 facts.add_gap("patches", f"the file that {patch.source} names (add it, or give the generated configurations)")
-            elif patch.is_for_one_node:
-                talos.check_single_node(facts, known[path].content, patch.source)
+            elif patch.node is not None:
+                talos.check_single_node(facts, patch.node, known[path].content, patch.source)
 
     def finish(self, others: Sequence[Text]) -> Facts:
         facts = self.facts

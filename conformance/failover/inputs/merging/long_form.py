@@ -97,6 +97,8 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     }
     merge_taints(tree, inventory, facts, given)
     _note_disagreements(tree, stated, facts)
+    if SCHEDULABLE in tree and SCHEDULABLE not in stated:
+        _note_partial_scheduling(inventory, facts)
     if given.zones or given.machines or facts.nodes:  # These take the place of the zones that an installer's file mentions.
         facts.gaps.pop(MACHINE_ZONES, None)
     else:
@@ -138,6 +140,17 @@ def _note_disagreements(tree: Tree, stated: Tree, facts: Facts) -> None:
         if on and off and key in tree and key not in stated:
             name, subject = (TAINTS, "scheduling on control-plane nodes") if key == SCHEDULABLE else ("patches", "KubePrism")
             facts.add_gap(name, f"{subject}, which is on at {on} and off at {off} (write `{key}`)")
+
+
+def _note_partial_scheduling(inventory: Inventory, facts: Facts) -> None:
+    """A patch of Talos for one node is read as if it were for all, which is right only if each control-plane node has one."""
+    workers = {name for name, machine in inventory.machines.items() if API_SERVER not in machine.runs}
+    names = {address: name for name, machine in inventory.machines.items() for address in machine.addresses}
+    patched = {names.get(node, node) for node in facts.scheduling_patches}
+    if len(patched - workers) < len(inventory.list_running(API_SERVER)):
+        for source in facts.scheduling_patches.values():
+            subject = f"scheduling on control-plane nodes, which {source} sets for a single node"
+            facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
 
 
 def _locate(field: Field) -> Any:

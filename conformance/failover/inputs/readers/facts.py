@@ -134,7 +134,8 @@ class PatchFile(NamedTuple):
 
     path: str
     source: Source
-    is_for_one_node: bool
+    node: str | None
+    """The name of the node, if it is for only one."""
 
 
 class Replacement(NamedTuple):
@@ -242,6 +243,8 @@ class Facts:
     patches: list[PatchFile] = field(default_factory=list)
     switches: dict[str, dict[Switch, Source]] = field(default_factory=dict)
     """All that the documents of Talos say about some of `keys`."""
+    scheduling_patches: dict[str, Source] = field(default_factory=dict)
+    """By the name or address of a node, a patch of Talos that allows or forbids pods on that node alone."""
     replaceable: set[str] = field(default_factory=set, repr=False)
     """The paths of the settings of Talos that could change a failover."""
     replacements: list[Replacement] = field(default_factory=list, repr=False)

@@ -59,6 +59,7 @@ _SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
 _LINK: dict[str, Shape] = {"addresses": [SCALAR], "vip": {"ip": SCALAR}}
 _INTERFACES: Shape = [_LINK | {"vlans": [_LINK]}]
 _NODE: dict[str, Shape] = {"nodeLabels": {}, "nodeTaints": {}}
+_SCHEDULABLE = "schedulable-control-plane"
 _SCHEDULING: dict[str, Shape] = {"allowSchedulingOnControlPlanes": SWITCH, "allowSchedulingOnMasters": SWITCH}
 CONFIGURATION_SHAPE: Shape = {
     "machine": _NODE
@@ -169,6 +170,11 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
     if not is_worker:
         _read_scheduling(facts, cluster, is_patch=not is_whole)
+        is_stated = any(map(cluster.get, _SCHEDULING))
+        if is_whole and not is_stated:  # The default, with which another machine may disagree.
+            facts.switches.setdefault(_SCHEDULABLE, {}).setdefault(Switch(is_patch=False, is_on=False), document.source)
+        elif is_stated and not is_whole and (names := [*filter(None, (machine.name, *machine.addresses))]):
+            facts.scheduling_patches.setdefault(names[0], document.source)
     prism = own.get("features", "kubePrism", "enabled")
     if prism.text == "true":
         _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, prism.source, is_patch=not is_whole)
@@ -233,7 +239,7 @@ def _read_probes(facts: Facts, document: Field) -> None:
 def _read_scheduling(facts: Facts, cluster: Field, *, is_patch: bool) -> None:
     if allowed := cluster.get("allowSchedulingOnControlPlanes") or cluster.get("allowSchedulingOnMasters"):
         value = Value(allowed.text == "true", allowed.source)
-        _set_key(facts, "schedulable-control-plane", value, allowed.source, is_patch=is_patch)
+        _set_key(facts, _SCHEDULABLE, value, allowed.source, is_patch=is_patch)
 
 
 def _read_interfaces(facts: Facts, interfaces: Field, machine: Machine) -> None:
@@ -284,7 +290,7 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         group = document.get("controlPlane" if API_SERVER in machine.runs else "worker")
         registration.register(facts, machine, [*_read_node_keys(facts, group, machine), *_read_node_keys(facts, node, machine)])
         machines.append(machine)
-        check_single_node(facts, node.text, node.source)
+        check_single_node(facts, machine.name, node.text, node.source)
     if other := facts.counts.get("control-plane"):
         facts.add_gap("clusters", f"several control planes, at {other.source} and {document.source} (give one)")
     facts.configured += machines
@@ -297,12 +303,15 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         for patch in owner.get("patches").list_items():
             if patch.text.startswith("@"):
                 path = os.path.normpath(os.path.join(os.path.dirname(document.origin.file), patch.text[1:]))
-                facts.patches.append(PatchFile(path, patch.source, is_for_one_node=owner.keys[:1] == ("nodes",)))
+                name = owner.get("hostname").text if owner.keys[:1] == ("nodes",) else None
+                facts.patches.append(PatchFile(path, patch.source, name))
             else:
                 facts.embedded.append(patch.open())
 
 
-def check_single_node(facts: Facts, settings: str, source: Source) -> None:
-    """Note flags that talhelper gives to only one node, since a patch is read as if it were for all."""
+def check_single_node(facts: Facts, node: str, settings: str, source: Source) -> None:
+    """Note settings that talhelper gives to only one node, since a patch is read as if it were for all."""
+    if "allowSchedulingOn" in settings:
+        facts.scheduling_patches.setdefault(node, source)
     if re.search("extraArgs|extraConfig", settings):
         facts.add_gap("patches", f"the flags of the single node at {source} (give the generated configurations)")

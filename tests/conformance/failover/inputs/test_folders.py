@@ -409,6 +409,43 @@ def test_patches_that_disagree_are_a_gap_until_the_description_decides(base, val
     assert gap not in read({"plane.yaml": f"from: [0.yaml, 1.yaml]\n{answer}"}, "repo/plane.yaml").facts.gaps
 
 
+ALLOWING = "cluster: {allowSchedulingOnControlPlanes: true}"
+
+
+@pytest.mark.parametrize("patch", ['patches: ["@allow.yaml"]', f'patches: ["{ALLOWING}"]', f"inlinePatch: {{{ALLOWING}}}"])
+@pytest.mark.parametrize(("patched", "is_gap"), [("1", True), ("124", True), ("123", False)])
+def test_scheduling_on_only_some_nodes_is_a_gap_until_the_description_decides(patch, patched, is_gap):
+    nodes = [
+        f"- {{hostname: m{n}, ipAddress: 192.0.2.{n}, controlPlane: {n != '4'}, {patch if n in patched else ''}}}\n"
+        for n in "1234"
+    ]
+    texts = {"talconfig.yaml": TALCONFIG.partition("- ")[0] + "".join(nodes), "allow.yaml": ALLOWING}
+    assert ("taints" in read(texts, "repo/talconfig.yaml").facts.gaps) == is_gap
+    decided = {"plane.yaml": "from: [talconfig.yaml]\nschedulable-control-plane: false"}
+    assert "taints" not in read(decided, "repo/plane.yaml").facts.gaps
+
+
+@pytest.mark.parametrize(
+    ("network", "nodes", "is_gap"),
+    [
+        ("hostname: m1", 3, True),
+        ("interfaces: [{addresses: [192.0.2.1/24]}]", 3, True),
+        ("hostname: m1", 1, False),
+        ("nameservers: [192.0.2.53]", 3, False),
+    ],
+)
+def test_a_patch_that_names_its_machine_allows_pods_only_there(network, nodes, is_gap):
+    texts = {"base.yaml": MACHINE, "patch.yaml": f"machine: {{network: {{{network}}}}}\n{ALLOWING}"}
+    texts["plane.yaml"] = f"from: [base.yaml, patch.yaml]\nzones: {{a: {{control-plane: {nodes}}}}}\nendpoint: balancer"
+    assert ("taints" in read(texts, "repo/plane.yaml").facts.gaps) == is_gap
+
+
+def test_a_whole_configuration_forbids_pods_on_its_control_plane_node_by_default():
+    allowing = MACHINE.replace("cluster: {", "cluster: {allowSchedulingOnControlPlanes: true, ")
+    assert "taints" in read({"a.yaml": allowing, "b.yaml": MACHINE}).facts.gaps
+    assert "taints" not in read({"patch.yaml": ALLOWING}).facts.gaps
+
+
 @pytest.mark.parametrize(("role", "is_gap"), [("controlplane", True), ("worker", False)])
 def test_a_worker_has_no_say_in_the_scheduling_on_control_plane_nodes(role, is_gap):
     allowing = MACHINE.replace("cluster: {", "cluster: {allowSchedulingOnControlPlanes: true, ")
