@@ -26,6 +26,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.rules.removals import REQUESTED
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame
@@ -129,6 +130,8 @@ class CheckedCluster:
         account.checked = [name for name in account.checked if name not in account.outside]
         account.checked += sorted((self.safety.checked | self._checked | {MEMBERS_RUN}) - {*account.checked})
         account.outside = {name: why for name, why in account.outside.items() if name not in account.checked}
+        if self._are_removals_requested():  # A server that crashes logs no request, so the trace alone can leave that in doubt.
+            account.gaps = [gap for gap in account.gaps if gap.properties != (REQUESTED,)]
         account.findings = [
             *map(self._explain_logged, trace.findings),
             *(broken.finding._replace(step=broken.line) for broken in self.safety.violations.values()),
@@ -140,6 +143,10 @@ class CheckedCluster:
             account.findings += [Finding(MEMBERS_RUN, f"{process.name} has crashed: {panic}") for panic in process.panics[:1]]
         account.extend(self._following.conclude())
         return account
+
+    def _are_removals_requested(self) -> bool:
+        """Whether a client's request has made each removal. A server removes Endpoints by itself, with their Service."""
+        return all(write.process or write.new or write.kind == "endpoints" for write in self.writes)
 
     def _explain_logged(self, found: TraceFinding) -> AnyFinding:
         """Return a finding of the checker of logs with its line, and with the hazard that has caused it, if one has."""

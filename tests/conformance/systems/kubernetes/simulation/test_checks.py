@@ -8,8 +8,11 @@ import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
+from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, delete_all
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.cluster import Flags, Options
@@ -243,3 +246,15 @@ def test_a_surplus_pod_without_a_former_leader_is_a_violation(plant):
 def test_a_watch_without_a_version_is_harmless_if_nothing_was_deleted(plant):
     plant("client/informer.py", 'f"resourceVersion={self._version}&allowWatchBookmarks=true"', '"allowWatchBookmarks=true"')
     assert run("creation", break_watches) == []
+
+
+@pytest.mark.long
+def test_a_removal_that_a_crashed_server_has_not_logged_is_in_doubt_only_without_a_sender(monkeypatch):
+    judged = []
+    judge = CheckedCluster.judge
+    monkeypatch.setattr(CheckedCluster, "judge", lambda checked, limits: judged.append(checked) or judge(checked, limits))
+    plan = make_cluster_plan(3, 2, 920056, ["quick_restart"], workload=("scripts",), release="1.36")
+    assert run_into(plan, Limits(), None, 20).verdict is Verdict.HOLDS
+    [checked] = judged
+    checked.writes[:] = [write._replace(process="") for write in checked.writes]
+    assert [gap.properties for gap in judge(checked, Limits()).gaps] == [("removal_is_requested",)]
