@@ -99,6 +99,8 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     _note_disagreements(tree, stated, facts)
     if SCHEDULABLE in tree and SCHEDULABLE not in stated:
         _note_partial_scheduling(inventory, facts)
+    if "node-endpoint" not in stated:
+        _note_partial_prism(inventory, facts)
     if given.zones or given.machines or facts.nodes:  # These take the place of the zones that an installer's file mentions.
         facts.gaps.pop(MACHINE_ZONES, None)
     else:
@@ -151,6 +153,15 @@ def _note_partial_scheduling(inventory: Inventory, facts: Facts) -> None:
         for source in facts.scheduling_patches.values():
             subject = f"scheduling on control-plane nodes, which {source} sets for a single node"
             facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
+
+
+def _note_partial_prism(inventory: Inventory, facts: Facts) -> None:
+    """A patch of KubePrism for one node is right for all if each node has one, or if it only repeats the base."""
+    switches = facts.switches.get("node-endpoint", {})
+    repeats_base = any(Switch(is_patch=False, is_on=switch.is_on) in switches for switch in switches if switch.is_patch)
+    if len(facts.prism_patches) < len(inventory.machines) and not repeats_base:
+        for source in facts.prism_patches.values():
+            facts.add_gap("patches", f"KubePrism, which {source} sets for a single node (write `node-endpoint`)")
 
 
 def _locate(field: Field) -> Any:

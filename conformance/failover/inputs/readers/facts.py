@@ -136,6 +136,7 @@ class PatchFile(NamedTuple):
     source: Source
     node: str | None
     """The name of the node, if it is for only one."""
+    is_for_workers: bool
 
 
 class Replacement(NamedTuple):
@@ -245,6 +246,8 @@ class Facts:
     """All that the documents of Talos say about some of `keys`."""
     scheduling_patches: dict[str, Source] = field(default_factory=dict)
     """By the name or address of a node, a patch of Talos that allows or forbids pods on that node alone."""
+    prism_patches: dict[str, Source] = field(default_factory=dict)
+    """The same for patches that turn KubePrism on or off."""
     replaceable: set[str] = field(default_factory=set, repr=False)
     """The paths of the settings of Talos that could change a failover."""
     replacements: list[Replacement] = field(default_factory=list, repr=False)

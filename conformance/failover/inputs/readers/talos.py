@@ -11,6 +11,7 @@ from kubeproof.conformance.failover.inputs.readers import kubeadm, registration,
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENCRYPTED,
+    TAINTS,
     Extent,
     Facts,
     Machine,
@@ -176,6 +177,8 @@ def _read_configuration(facts: Facts, document: Field) -> None:
         elif is_stated and not is_whole and (names := [*filter(None, (machine.name, *machine.addresses))]):
             facts.scheduling_patches.setdefault(names[0], document.source)
     prism = own.get("features", "kubePrism", "enabled")
+    if prism and not is_whole and (names := [*filter(None, (machine.name, *machine.addresses))]):
+        facts.prism_patches.setdefault(names[0], prism.source)
     if prism.text == "true":
         _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, prism.source, is_patch=not is_whole)
     elif prism.text == "false" or (is_whole and not prism):
@@ -291,6 +294,7 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         registration.register(facts, machine, [*_read_node_keys(facts, group, machine), *_read_node_keys(facts, node, machine)])
         machines.append(machine)
         check_single_node(facts, machine.name, node.text, node.source)
+    check_workers(facts, document.get("worker").text, document.get("worker").source)
     if other := facts.counts.get("control-plane"):
         facts.add_gap("clusters", f"several control planes, at {other.source} and {document.source} (give one)")
     facts.configured += machines
@@ -304,7 +308,7 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
             if patch.text.startswith("@"):
                 path = os.path.normpath(os.path.join(os.path.dirname(document.origin.file), patch.text[1:]))
                 name = owner.get("hostname").text if owner.keys[:1] == ("nodes",) else None
-                facts.patches.append(PatchFile(path, patch.source, name))
+                facts.patches.append(PatchFile(path, patch.source, name, is_for_workers=owner.keys == ("worker",)))
             else:
                 facts.embedded.append(patch.open())
 
@@ -315,3 +319,11 @@ def check_single_node(facts: Facts, node: str, settings: str, source: Source) ->
         facts.scheduling_patches.setdefault(node, source)
     if re.search("extraArgs|extraConfig", settings):
         facts.add_gap("patches", f"the flags of the single node at {source} (give the generated configurations)")
+    if "kubePrism" in settings:
+        facts.prism_patches.setdefault(node, source)
+
+
+def check_workers(facts: Facts, settings: str, source: Source) -> None:
+    """Note settings that talhelper gives to only the workers, although they concern the control plane."""
+    if "allowSchedulingOn" in settings:
+        facts.add_gap(TAINTS, f"scheduling on control-plane nodes, which {source} sets for only the workers (set it for all)")

@@ -440,6 +440,36 @@ def test_a_patch_that_names_its_machine_allows_pods_only_there(network, nodes, i
     assert ("taints" in read(texts, "repo/plane.yaml").facts.gaps) == is_gap
 
 
+@pytest.mark.parametrize("patch", ['patches: ["@allow.yaml"]', f"inlinePatch: {{{ALLOWING}}}"])
+@pytest.mark.parametrize("group", ["worker", "controlPlane"])
+def test_a_patch_for_the_workers_allows_no_pods_on_the_control_plane(patch, group):
+    texts = {"talconfig.yaml": f"{group}: {{{patch}}}\n{TALCONFIG}", "allow.yaml": ALLOWING}
+    assert ("taints" in read(texts, "repo/talconfig.yaml").facts.gaps) == (group == "worker")
+
+
+PRISM = "features: {kubePrism: {enabled: true}}"
+
+
+@pytest.mark.parametrize(("patched", "is_gap"), [("1", True), ("123", False)])
+def test_kube_prism_on_only_some_nodes_is_a_gap_until_the_description_decides(patched, is_gap):
+    patch = "patches: ['@prism.yaml']"
+    nodes = [
+        f"- {{hostname: m{n}, ipAddress: 192.0.2.{n}, controlPlane: true, {patch if n in patched else ''}}}\n" for n in "123"
+    ]
+    texts = {"talconfig.yaml": TALCONFIG.partition("- ")[0] + "".join(nodes), "prism.yaml": f"machine: {{{PRISM}}}"}
+    assert ("patches" in read(texts, "repo/talconfig.yaml").facts.gaps) == is_gap
+    decided = {"plane.yaml": "from: [talconfig.yaml]\nnode-endpoint: local"}
+    assert "patches" not in read(decided, "repo/plane.yaml").facts.gaps
+
+
+@pytest.mark.parametrize(("base", "is_gap"), [("", True), (PRISM, False)])
+def test_a_patch_that_names_its_machine_may_only_repeat_kube_prism_of_the_base(base, is_gap):
+    texts = {"base.yaml": MACHINE.replace("controlplane", f"controlplane, {base}")}
+    texts["patch.yaml"] = f"machine: {{{PRISM}, network: {{hostname: m1}}}}"
+    texts["plane.yaml"] = "from: [base.yaml, patch.yaml]\nzones: {a: {control-plane: 3}}\nendpoint: balancer"
+    assert ("patches" in read(texts, "repo/plane.yaml").facts.gaps) == is_gap
+
+
 def test_a_whole_configuration_forbids_pods_on_its_control_plane_node_by_default():
     allowing = MACHINE.replace("cluster: {", "cluster: {allowSchedulingOnControlPlanes: true, ")
     assert "taints" in read({"a.yaml": allowing, "b.yaml": MACHINE}).facts.gaps
