@@ -233,8 +233,8 @@ class _Discovery:
                 facts.add_gap("patches", f"the file that {patch.source} names (add it, or give the generated configurations)")
             elif patch.node is not None:
                 talos.check_single_node(facts, patch.node, known[path].content, patch.source)
-            elif patch.is_for_workers:
-                talos.check_workers(facts, known[path].content, patch.source)
+            elif patch.group is not None:
+                talos.check_group(facts, patch.group, known[path].content, patch.source)
 
     def finish(self, others: Sequence[Text]) -> Facts:
         facts = self.facts

@@ -153,15 +153,27 @@ def _note_partial_scheduling(inventory: Inventory, facts: Facts) -> None:
         for source in facts.scheduling_patches.values():
             subject = f"scheduling on control-plane nodes, which {source} sets for a single node"
             facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
+    groups = facts.group_patches.get(SCHEDULABLE, {})
+    if groups.keys() == {"worker"}:
+        subject = f"scheduling on control-plane nodes, which {groups['worker']} sets for only the workers"
+        facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
 
 
 def _note_partial_prism(inventory: Inventory, facts: Facts) -> None:
-    """A patch of KubePrism for one node is right for all if each node has one, or if it only repeats the base."""
+    """A patch of KubePrism for some nodes is right for all if each node has one, or if it only repeats every base."""
     switches = facts.switches.get("node-endpoint", {})
-    repeats_base = any(Switch(is_patch=False, is_on=switch.is_on) in switches for switch in switches if switch.is_patch)
-    if len(facts.prism_patches) < len(inventory.machines) and not repeats_base:
+    bases = {switch.is_on for switch in switches if not switch.is_patch}
+    patched = {switch.is_on for switch in switches if switch.is_patch}
+    if patched and patched == bases:
+        return
+    if len(facts.prism_patches) < len(inventory.machines):
         for source in facts.prism_patches.values():
             facts.add_gap("patches", f"KubePrism, which {source} sets for a single node (write `node-endpoint`)")
+    groups = facts.group_patches.get("node-endpoint", {})
+    needed = {"controlPlane" if API_SERVER in machine.runs else "worker" for machine in inventory.machines.values()}
+    if False in patched and needed - groups.keys():  # The other group has KubePrism by default.
+        for source in groups.values():
+            facts.add_gap("patches", f"KubePrism, which {source} sets for only one group of nodes (write `node-endpoint`)")
 
 
 def _locate(field: Field) -> Any:

@@ -136,7 +136,8 @@ class PatchFile(NamedTuple):
     source: Source
     node: str | None
     """The name of the node, if it is for only one."""
-    is_for_workers: bool
+    group: str | None
+    """`controlPlane` or `worker`, if it is for only that group of nodes."""
 
 
 class Replacement(NamedTuple):
@@ -248,6 +249,8 @@ class Facts:
     """By the name or address of a node, a patch of Talos that allows or forbids pods on that node alone."""
     prism_patches: dict[str, Source] = field(default_factory=dict)
     """The same for patches that turn KubePrism on or off."""
+    group_patches: dict[str, dict[str, Source]] = field(default_factory=dict)
+    """By the key of a description, the groups of talhelper (`controlPlane` and `worker`) whose own patches set it."""
     replaceable: set[str] = field(default_factory=set, repr=False)
     """The paths of the settings of Talos that could change a failover."""
     replacements: list[Replacement] = field(default_factory=list, repr=False)

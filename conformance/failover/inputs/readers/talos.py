@@ -11,7 +11,6 @@ from kubeproof.conformance.failover.inputs.readers import kubeadm, registration,
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENCRYPTED,
-    TAINTS,
     Extent,
     Facts,
     Machine,
@@ -80,6 +79,7 @@ CONFIGURATION_SHAPE: Shape = {
 _OPERATIONS: Shape = [{"op": SCALAR, "path": SCALAR, "value": ANY}]
 _PATCHES: dict[str, Shape] = {"inlinePatch": CONFIGURATION_SHAPE, "configPatches": _OPERATIONS, "patches": [SCALAR]}
 _GROUP: dict[str, Shape] = _NODE | _PATCHES | {"networkInterfaces": _INTERFACES}
+_GROUPS = ("controlPlane", "worker")
 TALHELPER_SHAPE: Shape = {
     **_SCHEDULING,
     **_PATCHES,
@@ -294,7 +294,8 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         registration.register(facts, machine, [*_read_node_keys(facts, group, machine), *_read_node_keys(facts, node, machine)])
         machines.append(machine)
         check_single_node(facts, machine.name, node.text, node.source)
-    check_workers(facts, document.get("worker").text, document.get("worker").source)
+    for key in _GROUPS:
+        check_group(facts, key, document.get(key).text, document.get(key).source)
     if other := facts.counts.get("control-plane"):
         facts.add_gap("clusters", f"several control planes, at {other.source} and {document.source} (give one)")
     facts.configured += machines
@@ -308,7 +309,8 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
             if patch.text.startswith("@"):
                 path = os.path.normpath(os.path.join(os.path.dirname(document.origin.file), patch.text[1:]))
                 name = owner.get("hostname").text if owner.keys[:1] == ("nodes",) else None
-                facts.patches.append(PatchFile(path, patch.source, name, is_for_workers=owner.keys == ("worker",)))
+                group_key = next((key for key in _GROUPS if owner.keys == (key,)), None)
+                facts.patches.append(PatchFile(path, patch.source, name, group_key))
             else:
                 facts.embedded.append(patch.open())
 
@@ -323,7 +325,8 @@ def check_single_node(facts: Facts, node: str, settings: str, source: Source) ->
         facts.prism_patches.setdefault(node, source)
 
 
-def check_workers(facts: Facts, settings: str, source: Source) -> None:
-    """Note settings that talhelper gives to only the workers, although they concern the control plane."""
-    if "allowSchedulingOn" in settings:
-        facts.add_gap(TAINTS, f"scheduling on control-plane nodes, which {source} sets for only the workers (set it for all)")
+def check_group(facts: Facts, group: str, settings: str, source: Source) -> None:
+    """Note settings that talhelper gives to only the control-plane nodes, or to only the workers."""
+    for key, word in ((_SCHEDULABLE, "allowSchedulingOn"), ("node-endpoint", "kubePrism")):
+        if re.search(rf"^(?!\s*#).*{word}", settings, re.MULTILINE):
+            facts.group_patches.setdefault(key, {}).setdefault(group, source)

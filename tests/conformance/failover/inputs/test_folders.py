@@ -441,10 +441,12 @@ def test_a_patch_that_names_its_machine_allows_pods_only_there(network, nodes, i
 
 
 @pytest.mark.parametrize("patch", ['patches: ["@allow.yaml"]', f"inlinePatch: {{{ALLOWING}}}"])
-@pytest.mark.parametrize("group", ["worker", "controlPlane"])
-def test_a_patch_for_the_workers_allows_no_pods_on_the_control_plane(patch, group):
-    texts = {"talconfig.yaml": f"{group}: {{{patch}}}\n{TALCONFIG}", "allow.yaml": ALLOWING}
-    assert ("taints" in read(texts, "repo/talconfig.yaml").facts.gaps) == (group == "worker")
+@pytest.mark.parametrize("groups", [["worker"], ["controlPlane"], ["worker", "controlPlane"]], ids="-".join)
+def test_a_patch_for_the_workers_allows_no_pods_on_the_control_plane(patch, groups):
+    texts = {"talconfig.yaml": "".join(f"{group}: {{{patch}}}\n" for group in groups) + TALCONFIG, "allow.yaml": ALLOWING}
+    assert ("taints" in read(texts, "repo/talconfig.yaml").facts.gaps) == (groups == ["worker"])
+    decided = {"plane.yaml": "from: [talconfig.yaml]\nschedulable-control-plane: false"}
+    assert "taints" not in read(decided, "repo/plane.yaml").facts.gaps
 
 
 PRISM = "features: {kubePrism: {enabled: true}}"
@@ -468,6 +470,29 @@ def test_a_patch_that_names_its_machine_may_only_repeat_kube_prism_of_the_base(b
     texts["patch.yaml"] = f"machine: {{{PRISM}, network: {{hostname: m1}}}}"
     texts["plane.yaml"] = "from: [base.yaml, patch.yaml]\nzones: {a: {control-plane: 3}}\nendpoint: balancer"
     assert ("patches" in read(texts, "repo/plane.yaml").facts.gaps) == is_gap
+
+
+@pytest.mark.parametrize(
+    ("groups", "setting", "is_gap"),
+    [
+        (["worker"], "enabled: false", True),
+        (["controlPlane"], "enabled: false", True),
+        (["controlPlane", "worker"], "enabled: false", False),
+        (["controlPlane"], "enabled: true", False),
+    ],
+)
+def test_kube_prism_that_is_off_in_only_one_group_is_a_gap(groups, setting, is_gap):
+    patches = "".join(f"{group}: {{patches: ['@prism.yaml']}}\n" for group in groups)
+    texts = {"talconfig.yaml": patches + TALCONFIG + "- {hostname: w1, ipAddress: 192.0.2.4}"}
+    texts["prism.yaml"] = f"machine: {{{PRISM}}}".replace("enabled: true", setting)
+    assert ("patches" in read(texts, "repo/talconfig.yaml").facts.gaps) == is_gap
+
+
+def test_a_patch_of_one_node_does_not_settle_bases_that_disagree_about_kube_prism():
+    texts = {"on.yaml": MACHINE.replace("controlplane", f"controlplane, {PRISM}"), "off.yaml": MACHINE}
+    texts["patch.yaml"] = f"machine: {{{PRISM}, network: {{hostname: m1}}}}"
+    texts["plane.yaml"] = "from: [on.yaml, off.yaml, patch.yaml]\nzones: {a: {control-plane: 3}}\nendpoint: balancer"
+    assert "patches" in read(texts, "repo/plane.yaml").facts.gaps
 
 
 def test_a_whole_configuration_forbids_pods_on_its_control_plane_node_by_default():
