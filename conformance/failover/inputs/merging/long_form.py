@@ -147,9 +147,7 @@ def _note_disagreements(tree: Tree, stated: Tree, facts: Facts) -> None:
 def _note_partial_scheduling(inventory: Inventory, facts: Facts) -> None:
     """A patch of Talos for one node is read as if it were for all, which is right only if each control-plane node has one."""
     workers = {name for name, machine in inventory.machines.items() if API_SERVER not in machine.runs}
-    names = {address: name for name, machine in inventory.machines.items() for address in machine.addresses}
-    patched = {names.get(node, node) for node in facts.scheduling_patches}
-    if len(patched - workers) < len(inventory.list_running(API_SERVER)):
+    if len(_name_nodes(inventory, facts.scheduling_patches) - workers) < len(inventory.list_running(API_SERVER)):
         for source in facts.scheduling_patches.values():
             subject = f"scheduling on control-plane nodes, which {source} sets for a single node"
             facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
@@ -166,7 +164,7 @@ def _note_partial_prism(inventory: Inventory, facts: Facts) -> None:
     patched = {switch.is_on for switch in switches if switch.is_patch}
     if patched and patched == bases:
         return
-    if len(facts.prism_patches) < len(inventory.machines):
+    if len(_name_nodes(inventory, facts.prism_patches)) < len(inventory.machines):
         for source in facts.prism_patches.values():
             facts.add_gap("patches", f"KubePrism, which {source} sets for a single node (write `node-endpoint`)")
     groups = facts.group_patches.get("node-endpoint", {})
@@ -174,6 +172,12 @@ def _note_partial_prism(inventory: Inventory, facts: Facts) -> None:
     if False in patched and needed - groups.keys():  # The other group has KubePrism by default.
         for source in groups.values():
             facts.add_gap("patches", f"KubePrism, which {source} sets for only one group of nodes (write `node-endpoint`)")
+
+
+def _name_nodes(inventory: Inventory, patches: dict[str, Source]) -> set[str]:
+    """Return the nodes that have patches. One patch may give a node's name, and another its address."""
+    names = {address: name for name, machine in inventory.machines.items() for address in machine.addresses}
+    return {names.get(node, node) for node in patches}
 
 
 def _locate(field: Field) -> Any:
