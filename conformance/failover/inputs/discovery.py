@@ -222,19 +222,17 @@ class _Discovery:
         """Read the patches that talconfig.yaml lists. One that was not given is opened only if it lies in or below its folder."""
         facts = self.facts
         known = {os.path.realpath(text.file): text for text in given} if facts.patches else {}
-        for patch in [*facts.patches]:
-            path = os.path.realpath(patch.path)
-            is_beside = Path(path).is_relative_to(os.path.realpath(os.path.dirname(patch.source.file)))
+        for file, scope in [*facts.patches]:
+            path = os.path.realpath(file)
+            is_beside = Path(path).is_relative_to(os.path.realpath(os.path.dirname(scope.source.file)))
             if path not in known and is_beside and os.path.isfile(path):
-                known[path] = open_text(patch.path, self._limits)
+                known[path] = open_text(file, self._limits)
                 facts.included.append(known[path])
                 self.read(known[path])
-            if path not in known:
-                facts.add_gap("patches", f"the file that {patch.source} names (add it, or give the generated configurations)")
-            elif patch.node is not None:
-                talos.check_single_node(facts, patch.node, known[path].content, patch.source)
-            elif patch.group is not None:
-                talos.check_group(facts, patch.group, known[path].content, patch.source)
+            if path in known:
+                facts.patch_texts.append((known[path], scope))
+            else:
+                facts.add_gap("patches", f"the file that {scope.source} names (add it, or give the generated configurations)")
 
     def finish(self, others: Sequence[Text]) -> Facts:
         facts = self.facts
@@ -243,6 +241,10 @@ class _Discovery:
         cluster_api.check_references(facts, self._of_cluster_api)
         cluster_class.check_all(facts, self._of_cluster_api, self._limits)
         talos_replacements.check_all(facts)
+        for text, scope in facts.patch_texts:
+            if scope.node or scope.group:
+                for document in self._parse_patch(text):
+                    talos.check_patch(facts, document, scope)
         self._check_inline_webhooks()
         scripts = {os.path.basename(text.file).removesuffix(".j2"): text for text in (*others, *self._unknown.values())}
         keepalived.read_all(facts, self.of_keepalived, scripts)
@@ -255,6 +257,16 @@ class _Discovery:
             names = [name if source.line is None else f"{name} at {source}" for name, source in self._without_effect.items()]
             facts.assumptions.append(f"these say nothing about the control plane: {', '.join(names)}")
         return facts
+
+    def _parse_patch(self, text: Text) -> list[Field]:
+        """Return the documents of a patch, which may be a template. A patch that cannot be parsed is a gap."""
+        for variant in (text, text.mask()):
+            with suppress(InvalidInput):
+                return [Field(*document, variant) for document in parse_documents(variant, self._limits)]
+        self.facts.add_gap(
+            "patches", f"the patch at {text.locate()}, which is not valid YAML (give the generated configurations)"
+        )
+        return []
 
     def _check_inline_webhooks(self) -> None:
         for text in self.facts.inline_webhooks:

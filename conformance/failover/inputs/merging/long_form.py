@@ -18,6 +18,7 @@ When several files describe the same thing, they are combined by these rules:
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from math import ceil
 from typing import Any
 
@@ -39,6 +40,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     ZONE_LABELS,
     Facts,
     Machine,
+    PatchScope,
     Switch,
     Tree,
     Value,
@@ -145,15 +147,13 @@ def _note_disagreements(tree: Tree, stated: Tree, facts: Facts) -> None:
 
 
 def _note_partial_scheduling(inventory: Inventory, facts: Facts) -> None:
-    """A patch of Talos for one node is read as if it were for all, which is right only if each control-plane node has one."""
-    workers = {name for name, machine in inventory.machines.items() if API_SERVER not in machine.runs}
-    if len(_name_nodes(inventory, facts.scheduling_patches) - workers) < len(inventory.list_running(API_SERVER)):
-        for source in facts.scheduling_patches.values():
-            subject = f"scheduling on control-plane nodes, which {source} sets for a single node"
-            facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
-    groups = facts.group_patches.get(SCHEDULABLE, {})
-    if groups.keys() == {"worker"}:
-        subject = f"scheduling on control-plane nodes, which {groups['worker']} sets for only the workers"
+    """A patch of Talos for some nodes is read as if it were for all, which is right only if each control-plane node has one."""
+    patches = facts.partial_patches.get(SCHEDULABLE, [])
+    if _reach_all(patches, inventory.list_running(API_SERVER), inventory):
+        return
+    for patch in patches:
+        nodes = "a single node" if patch.node else "only the workers"
+        subject = f"scheduling on control-plane nodes, which {patch.source} sets for {nodes}"
         facts.add_gap(TAINTS, f"{subject} (add your Nodes to `from`, or write `{SCHEDULABLE}`)")
 
 
@@ -164,20 +164,36 @@ def _note_partial_prism(inventory: Inventory, facts: Facts) -> None:
     patched = {switch.is_on for switch in switches if switch.is_patch}
     if patched and patched == bases:
         return
-    if len(_name_nodes(inventory, facts.prism_patches)) < len(inventory.machines):
-        for source in facts.prism_patches.values():
-            facts.add_gap("patches", f"KubePrism, which {source} sets for a single node (write `node-endpoint`)")
-    groups = facts.group_patches.get("node-endpoint", {})
-    needed = {"controlPlane" if API_SERVER in machine.runs else "worker" for machine in inventory.machines.values()}
-    if False in patched and needed - groups.keys():  # The other group has KubePrism by default.
-        for source in groups.values():
-            facts.add_gap("patches", f"KubePrism, which {source} sets for only one group of nodes (write `node-endpoint`)")
+    patches = facts.partial_patches.get("node-endpoint", [])
+    if _reach_all(patches, inventory.machines.values(), inventory):
+        return
+    for patch in patches:
+        if patch.node or False in patched:  # If one group turns KubePrism on, the other has it by default.
+            nodes = "a single node" if patch.node else "only one group of nodes"
+            facts.add_gap("patches", f"KubePrism, which {patch.source} sets for {nodes} (write `node-endpoint`)")
 
 
-def _name_nodes(inventory: Inventory, patches: dict[str, Source]) -> set[str]:
-    """Return the nodes that have patches. One patch may give a node's name, and another its address."""
-    names = {address: name for name, machine in inventory.machines.items() for address in machine.addresses}
-    return {names.get(node, node) for node in patches}
+def _reach_all(patches: Sequence[PatchScope], needed: Iterable[Machine], inventory: Inventory) -> bool:
+    """Whether it is certain that each of the needed machines gets one of the patches.
+
+    A patch reaches the machines of its group, or the one machine that its hostname and addresses match. Machines that were only
+    counted match nothing, so they are reached only if the patches name as many hosts as the cluster has machines. Addresses do
+    not add to that number, since one machine may have several.
+    """
+    groups = {patch.group for patch in patches}
+    nodes = [patch.node for patch in patches if patch.node]
+    reached = set()
+    for node in nodes:
+        matches = {machine.name for machine in map(inventory.find, (node.name, *node.addresses)) if machine}
+        if len(matches) == 1:
+            reached |= matches
+    hosts = {node.name.lower().partition(".")[0] for node in nodes if is_name(node.name)}
+    has_enough_hosts = bool(nodes) and max(len(hosts), 1) >= len(inventory.machines)
+    for machine in needed:
+        group = "controlPlane" if API_SERVER in machine.runs else "worker"
+        if not (group in groups or machine.name in reached or (has_enough_hosts and inventory.is_unidentified(machine))):
+            return False
+    return True
 
 
 def _locate(field: Field) -> Any:

@@ -35,6 +35,8 @@ class Inventory:
         self.machines: dict[str, Machine] = {}
         self._anonymous: list[Machine] = []
         """The machines that were only counted, and have no address yet."""
+        self._counted: set[str] = set()
+        """The names that were made up for the machines that were only counted."""
         for machine in facts.running.values():
             if machine.is_unreachable and "not-ready" in given.ignore:
                 machine.is_unreachable = False
@@ -80,6 +82,10 @@ class Inventory:
         if machine and any(map(is_ip, machine.addresses)) and any(map(is_ip, other.addresses)):
             return None
         return machine
+
+    def is_unidentified(self, machine: Machine) -> bool:
+        """Whether no file gives the name or an address of a machine."""
+        return machine.name in self._counted and not machine.addresses
 
     def resolve(self, others: Sequence[Machine], component: str) -> list[Machine | None]:
         """Identify the machines of a list. Those that were only counted take its unknown addresses, in their order."""
@@ -141,6 +147,7 @@ class Inventory:
             for _ in range(int(size)):
                 machine = Machine(next(names), source, {*runs}, zone=zone)
                 self.machines[machine.name] = machine
+                self._counted.add(machine.name)
                 self._anonymous.append(machine)
 
     def _add_described(self) -> None:

@@ -129,15 +129,20 @@ class Provider:
     """Whether only a vague name, such as `masters`, suggests that its servers are API servers."""
 
 
+class PatchScope(NamedTuple):
+    """The nodes that a patch of Talos is for. With neither a node nor a group, it is for all."""
+
+    source: Source
+    node: Machine | None = None
+    group: str | None = None
+    """`controlPlane` or `worker`, which are the groups of talhelper."""
+
+
 class PatchFile(NamedTuple):
     """A file that talconfig.yaml lists as a patch."""
 
     path: str
-    source: Source
-    node: str | None
-    """The name of the node, if it is for only one."""
-    group: str | None
-    """`controlPlane` or `worker`, if it is for only that group of nodes."""
+    scope: PatchScope
 
 
 class Replacement(NamedTuple):
@@ -243,14 +248,12 @@ class Facts:
     embedded: list[Text] = field(default_factory=list)
     """The files inside other files that are still to be read."""
     patches: list[PatchFile] = field(default_factory=list)
+    patch_texts: list[tuple[Text, PatchScope]] = field(default_factory=list, repr=False)
+    """The patches that talconfig.yaml lists, whether as files or as strings."""
     switches: dict[str, dict[Switch, Source]] = field(default_factory=dict)
     """All that the documents of Talos say about some of `keys`."""
-    scheduling_patches: dict[str, Source] = field(default_factory=dict)
-    """By the name or address of a node, a patch of Talos that allows or forbids pods on that node alone."""
-    prism_patches: dict[str, Source] = field(default_factory=dict)
-    """The same for patches that turn KubePrism on or off."""
-    group_patches: dict[str, dict[str, Source]] = field(default_factory=dict)
-    """By the key of a description, the groups of talhelper (`controlPlane` and `worker`) whose own patches set it."""
+    partial_patches: dict[str, list[PatchScope]] = field(default_factory=dict)
+    """By the same keys, the patches that set them for only one node or group."""
     replaceable: set[str] = field(default_factory=set, repr=False)
     """The paths of the settings of Talos that could change a failover."""
     replacements: list[Replacement] = field(default_factory=list, repr=False)

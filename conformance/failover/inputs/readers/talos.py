@@ -15,6 +15,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     Facts,
     Machine,
     PatchFile,
+    PatchScope,
     Provider,
     Switch,
     Tree,
@@ -23,7 +24,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     convert_variables,
 )
 from kubeproof.conformance.failover.inputs.readers.shapes import ANY, ENTRIES, SCALAR, SWITCH, Shape
-from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
+from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable, nest
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -59,6 +60,7 @@ _SCHEDULER: Shape = _COMPONENT | {"config": kubeadm.SCHEDULER_SHAPE}
 _LINK: dict[str, Shape] = {"addresses": [SCALAR], "vip": {"ip": SCALAR}}
 _INTERFACES: Shape = [_LINK | {"vlans": [_LINK]}]
 _NODE: dict[str, Shape] = {"nodeLabels": {}, "nodeTaints": {}}
+_WORKER_TYPES = ("worker", "join")
 _SCHEDULABLE = "schedulable-control-plane"
 _SCHEDULING: dict[str, Shape] = {"allowSchedulingOnControlPlanes": SWITCH, "allowSchedulingOnMasters": SWITCH}
 CONFIGURATION_SHAPE: Shape = {
@@ -79,7 +81,6 @@ CONFIGURATION_SHAPE: Shape = {
 _OPERATIONS: Shape = [{"op": SCALAR, "path": SCALAR, "value": ANY}]
 _PATCHES: dict[str, Shape] = {"inlinePatch": CONFIGURATION_SHAPE, "configPatches": _OPERATIONS, "patches": [SCALAR]}
 _GROUP: dict[str, Shape] = _NODE | _PATCHES | {"networkInterfaces": _INTERFACES}
-_GROUPS = ("controlPlane", "worker")
 TALHELPER_SHAPE: Shape = {
     **_SCHEDULING,
     **_PATCHES,
@@ -153,7 +154,7 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     is_whole = bool(own.get("type") and cluster.get("controlPlane"))
     machine = Machine(own.get("network", "hostname").text, document.source, {KUBELET})
     _read_interfaces(facts, own.get("network", "interfaces"), machine)
-    is_worker = own.get("type").text in ("worker", "join")
+    is_worker = own.get("type").text in _WORKER_TYPES
     if not is_worker:
         for component, key in SECTIONS.items():
             if own.get("controlPlane", key, "disabled").text != "true":
@@ -171,14 +172,11 @@ def _read_configuration(facts: Facts, document: Field) -> None:
     facts.add_api_address(cluster.get("controlPlane", "endpoint"))
     if not is_worker:
         _read_scheduling(facts, cluster, is_patch=not is_whole)
-        is_stated = any(map(cluster.get, _SCHEDULING))
-        if is_whole and not is_stated:  # The default, with which another machine may disagree.
+        if is_whole and not any(map(cluster.get, _SCHEDULING)):  # The default, with which another machine may disagree.
             facts.switches.setdefault(_SCHEDULABLE, {}).setdefault(Switch(is_patch=False, is_on=False), document.source)
-        elif is_stated and not is_whole and (names := [*filter(None, (machine.name, *machine.addresses))]):
-            facts.scheduling_patches.setdefault(names[0], document.source)
+    if not is_whole and (machine.name or machine.addresses):
+        _note_switches(facts, document, PatchScope(document.source, machine))
     prism = own.get("features", "kubePrism", "enabled")
-    if prism and not is_whole and (names := [*filter(None, (machine.name, *machine.addresses))]):
-        facts.prism_patches.setdefault(names[0], prism.source)
     if prism.text == "true":
         _set_key(facts, "node-endpoint", KUBE_PRISM | {"kind": Value("local", prism.source)}, prism.source, is_patch=not is_whole)
     elif prism.text == "false" or (is_whole and not prism):
@@ -265,14 +263,21 @@ def _read_operations(facts: Facts, operations: Sequence[Field]) -> None:
     additions = []
     for operation in operations:
         path = operation.get("path").text
-        if operation.get("op").text in ("add", "replace") and PATCH_PATH.fullmatch(path):
-            keys = [key.replace("~1", "/") for key in path.split("/")[1:]]
-            added = operation.rewrite(nest(keys, operation.get("value").value))
+        if added := _convert_addition(operation):
             _read_configuration(facts, added)
             additions.append((operation, added))
         elif DECISIVE_PATH.search(path) or (operation.get("op").text != "remove" and "admissionControl" not in path):
             facts.add_gap("patches", f"the operation at {operation.source} (give the patched configuration)")
     talos_replacements.note_operations(facts, additions)
+
+
+def _convert_addition(operation: Field) -> Field | None:
+    """Return the document that an operation of a JSON patch adds, or None if it adds nothing."""
+    path = operation.get("path").text
+    if operation.get("op").text not in ("add", "replace") or not PATCH_PATH.fullmatch(path):
+        return None
+    keys = [key.replace("~1", "/") for key in path.split("/")[1:]]
+    return operation.rewrite(nest(keys, operation.get("value").value))
 
 
 def _read_talhelper(facts: Facts, document: Field) -> None:
@@ -282,9 +287,11 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
     talos_replacements.note_settings(facts, document.rewrite({"cluster": {key: document.get(key).value for key in _SCHEDULING}}))
     for manifest in document.get("inlineManifests").list_items():
         talos_kinds.note_webhooks(facts, manifest.get("contents"))
-    nodes = document.get("nodes").list_items()
     machines = []
-    for node in nodes:
+    owners = [(document, PatchScope(document.source))]
+    for key in ("controlPlane", "worker"):
+        owners.append((document.get(key), PatchScope(document.get(key).source, group=key)))
+    for node in document.get("nodes").list_items():
         machine = Machine(node.get("hostname").text, node.source, {KUBELET}, [parse_host(node.get("ipAddress").text)])
         if node.get("controlPlane").text == "true":
             machine.runs |= {ETCD, *SERVING}
@@ -293,40 +300,44 @@ def _read_talhelper(facts: Facts, document: Field) -> None:
         group = document.get("controlPlane" if API_SERVER in machine.runs else "worker")
         registration.register(facts, machine, [*_read_node_keys(facts, group, machine), *_read_node_keys(facts, node, machine)])
         machines.append(machine)
-        check_single_node(facts, machine.name, node.text, node.source)
-    for key in _GROUPS:
-        check_group(facts, key, document.get(key).text, document.get(key).source)
+        owners.append((node, PatchScope(node.source, machine)))
     if other := facts.counts.get("control-plane"):
         facts.add_gap("clusters", f"several control planes, at {other.source} and {document.source} (give one)")
     facts.configured += machines
     facts.counts["control-plane"] = Value(sum(API_SERVER in machine.runs for machine in machines), document.get("nodes").source)
-    for owner in (document, document.get("controlPlane"), document.get("worker"), *nodes):
+    for owner, scope in owners:
         own = {key: owner.get(key).value for key in _NODE} | {"network": {"interfaces": owner.get("networkInterfaces").value}}
         talos_replacements.note_settings(facts, owner.rewrite({"machine": own}))
-        read(facts, owner.get("inlinePatch"))
-        read(facts, owner.get("configPatches"))
+        for patch in (owner.get("inlinePatch"), owner.get("configPatches")):
+            read(facts, patch)
+            check_patch(facts, patch, scope)
         for patch in owner.get("patches").list_items():
             if patch.text.startswith("@"):
                 path = os.path.normpath(os.path.join(os.path.dirname(document.origin.file), patch.text[1:]))
-                name = owner.get("hostname").text if owner.keys[:1] == ("nodes",) else None
-                group_key = next((key for key in _GROUPS if owner.keys == (key,)), None)
-                facts.patches.append(PatchFile(path, patch.source, name, group_key))
+                facts.patches.append(PatchFile(path, scope._replace(source=patch.source)))
             else:
                 facts.embedded.append(patch.open())
+                facts.patch_texts.append((patch.open(), scope))
 
 
-def check_single_node(facts: Facts, node: str, settings: str, source: Source) -> None:
-    """Note settings that talhelper gives to only one node, since a patch is read as if it were for all."""
-    if "allowSchedulingOn" in settings:
-        facts.scheduling_patches.setdefault(node, source)
-    if re.search("extraArgs|extraConfig", settings):
-        facts.add_gap("patches", f"the flags of the single node at {source} (give the generated configurations)")
-    if "kubePrism" in settings:
-        facts.prism_patches.setdefault(node, source)
+def check_patch(facts: Facts, patch: Field, scope: PatchScope) -> None:
+    """Note what a patch of talhelper sets for only some nodes, since each patch is read as if it were for all."""
+    if scope.node and re.search("extraArgs|extraConfig", patch.text):
+        facts.add_gap("patches", f"the flags of the single node at {scope.source} (give the generated configurations)")
+    if scope.node or scope.group:
+        for part in patch.list_items():
+            _note_switches(facts, _convert_addition(part) or part, scope)
 
 
-def check_group(facts: Facts, group: str, settings: str, source: Source) -> None:
-    """Note settings that talhelper gives to only the control-plane nodes, or to only the workers."""
-    for key, word in ((_SCHEDULABLE, "allowSchedulingOn"), ("node-endpoint", "kubePrism")):
-        if re.search(rf"^(?!\s*#).*{word}", settings, re.MULTILINE):
-            facts.group_patches.setdefault(key, {}).setdefault(group, source)
+def _note_switches(facts: Facts, document: Field, scope: PatchScope) -> None:
+    """Note whether a document for only some nodes sets KubePrism, or scheduling on control-plane nodes."""
+    if document.get("kind").text == "KubePrismConfig":
+        facts.partial_patches.setdefault("node-endpoint", []).append(scope)
+    switches = [("node-endpoint", document.get("machine", "features", "kubePrism", "enabled"))]
+    if document.get("machine", "type").text not in _WORKER_TYPES:
+        switches += [(_SCHEDULABLE, document.get("cluster", name)) for name in _SCHEDULING]
+    for key, switch in switches:
+        if has_variable(switch.text):  # Its value may differ from that of the other nodes.
+            facts.add_gap("template", f"`{switch.keys[-1]}` at {switch.source}, which is a variable (give the rendered file)")
+        elif switch:
+            facts.partial_patches.setdefault(key, []).append(scope)

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.failover.inputs.flags import GATES_FLAG, is_decisive
+from kubeproof.conformance.failover.inputs.readers.addresses import is_ip
+from kubeproof.conformance.failover.inputs.readers.texts import nest
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET
 from kubeproof.conformance.failover.search.reading import read_cluster
@@ -493,6 +495,131 @@ def test_a_patch_of_one_node_does_not_settle_bases_that_disagree_about_kube_pris
     texts["patch.yaml"] = f"machine: {{{PRISM}, network: {{hostname: m1}}}}"
     texts["plane.yaml"] = "from: [on.yaml, off.yaml, patch.yaml]\nzones: {a: {control-plane: 3}}\nendpoint: balancer"
     assert "patches" in read(texts, "repo/plane.yaml").facts.gaps
+
+
+SWITCHES = {
+    "KubePrism": ("patches", "/machine/features/kubePrism/enabled", False, "write `node-endpoint`"),
+    "scheduling on control-plane nodes": (
+        "taints",
+        "/cluster/allowSchedulingOnControlPlanes",
+        True,
+        "add your Nodes to `from`, or write `schedulable-control-plane`",
+    ),
+}
+RUNS = "runs: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kubelet]"
+NAMED = "machines:\n" + "".join(f"  m{number}: {{{RUNS}}}\n" for number in "123")
+ADDRESSED = "machines:\n" + "".join(f"  m{number}: {{{RUNS}, addresses: [192.0.2.{number}]}}\n" for number in "123")
+COUNTED = "zones: {a: {control-plane: 3}}\n"
+
+
+def make_patch(subject, hosts=""):
+    """Return a patch that sets one of SWITCHES, and has the hostname and the addresses among `hosts`."""
+    _, path, value, _ = SWITCHES[subject]
+    patch = nest(path.split("/")[1:], value)
+    network = patch.setdefault("machine", {}).setdefault("network", {})
+    for host in hosts.split():
+        if is_ip(host):
+            network.setdefault("interfaces", []).append({"addresses": [f"{host}/24"]})
+        else:
+            network["hostname"] = host
+    return json.dumps(patch)
+
+
+def make_talconfig(*keys):
+    """Return a talconfig.yaml whose control-plane nodes have these keys. The first node is on line 4."""
+    nodes = [f"- {{hostname: m{n}, ipAddress: 192.0.2.{n}, controlPlane: true, {own}}}\n" for n, own in enumerate(keys, 1)]
+    return TALCONFIG.partition("- ")[0] + "".join(nodes)
+
+
+def assert_single_nodes(spec, subject, places):
+    gap, _, _, advice = SWITCHES[subject]
+    expected = {f"{subject}, which repo/{place} sets for a single node ({advice})" for place in places}
+    assert {*spec.facts.gaps.get(gap, ())} == expected
+
+
+@pytest.mark.parametrize("subject", SWITCHES)
+@pytest.mark.parametrize(
+    ("machines", "hosts", "is_gap"),
+    [
+        pytest.param(ADDRESSED, ["m1", "192.0.2.1", "m2"], True, id="name and address of one"),
+        pytest.param(ADDRESSED, ["m1", "192.0.2.2", "m3"], False, id="name or address of each"),
+        pytest.param(ADDRESSED, ["m1.lab.example", "192.0.2.1", "m2"], True, id="domain and address of one"),
+        pytest.param(ADDRESSED, ["m1.lab.example", "m2", "m3 10.0.0.3"], False, id="domain and second interface"),
+        pytest.param(ADDRESSED, ["m1", "m2", "w9"], True, id="unknown name"),
+        pytest.param(ADDRESSED, ["m1", "m2", "10.0.0.1"], True, id="unknown address"),
+        pytest.param(ADDRESSED, ["m1", "m2", "m3 192.0.2.1"], True, id="contradiction"),
+        pytest.param(NAMED, ["m1", "m2", "w9"], True, id="unknown name without addresses"),
+        pytest.param(COUNTED, ["m1", "m2", "m3"], False, id="counted names"),
+        pytest.param(COUNTED, ["m1", "192.0.2.1", "m2"], True, id="counted name and address"),
+        pytest.param(COUNTED, ["m1", "m1.lab.example", "m2"], True, id="counted name and domain"),
+        pytest.param(COUNTED, ["192.0.2.1", "10.0.0.1", "192.0.2.2"], True, id="counted addresses"),
+        pytest.param(COUNTED.replace("3", "3, workers: 1"), ["m1", "m2", "w1"], True, id="counted worker"),
+    ],
+)
+def test_patches_that_name_their_machines_are_a_gap_unless_they_reach_all(subject, machines, hosts, is_gap):
+    texts = {f"p{number}.yaml": make_patch(subject, own) for number, own in enumerate(hosts)}
+    places = [f"{name}:1" for name in texts if is_gap]
+    texts["base.yaml"] = MACHINE.replace("controlplane", f"controlplane, {PRISM}")
+    texts["plane.yaml"] = f"from: [{', '.join(texts)}]\n{machines}endpoint: balancer"
+    assert_single_nodes(read(texts, "repo/plane.yaml"), subject, places)
+
+
+@pytest.mark.parametrize("subject", SWITCHES)
+def test_the_second_interface_of_a_node_is_no_further_node(subject):
+    texts = {"a.yaml": make_patch(subject, "10.0.0.1"), "b.yaml": make_patch(subject)}
+    texts["talconfig.yaml"] = make_talconfig("patches: ['@a.yaml']", "patches: ['@b.yaml']", "")
+    assert_single_nodes(read(texts, "repo/talconfig.yaml"), subject, ["a.yaml:1", "talconfig.yaml:4", "talconfig.yaml:5"])
+
+
+@pytest.mark.parametrize("subject", SWITCHES)
+@pytest.mark.parametrize("is_inline", [False, True], ids=["file", "string"])
+@pytest.mark.parametrize(
+    "mention",
+    [
+        "# kubePrism, allowSchedulingOnControlPlanes and extraArgs stay\nmachine: {install: {disk: /dev/sda}}",
+        "machine: {install: {disk: /dev/sda}}  # kubePrism and allowSchedulingOnControlPlanes stay",
+        "machine: {features: {kubePrism: {port: 7445}}}",
+    ],
+    ids=["comment", "trailing comment", "port"],
+)
+def test_a_patch_that_only_mentions_a_setting_does_not_set_it(subject, is_inline, mention):
+    setting = "patches: ['@set.yaml']"
+    mentioning = f"patches: [{json.dumps(mention if is_inline else '@mention.yaml')}]"
+    texts = {"set.yaml": make_patch(subject), "mention.yaml": mention}
+    spec = read(texts | {"talconfig.yaml": make_talconfig(setting, setting, mentioning)}, "repo/talconfig.yaml")
+    assert_single_nodes(spec, subject, ["talconfig.yaml:4", "talconfig.yaml:5"])
+    assert_single_nodes(read({"talconfig.yaml": make_talconfig("", "", mentioning)}, "repo/talconfig.yaml"), subject, [])
+    groups = f"controlPlane: {{{mentioning}}}\nworker: {{{setting}}}\n"
+    spec = read({"talconfig.yaml": groups + TALCONFIG}, "repo/talconfig.yaml")
+    (gap,) = spec.facts.gaps[SWITCHES[subject][0]]
+    assert gap.startswith(f"{subject}, which repo/talconfig.yaml:2 sets for only ")
+
+
+@pytest.mark.parametrize("subject", SWITCHES)
+def test_each_form_of_a_patch_reaches_its_node(subject):
+    _, path, value, _ = SWITCHES[subject]
+    operations = json.dumps([{"op": "add", "path": path, "value": value}])
+    texts = {
+        "json.yaml": operations,
+        "template.yaml": f"machine:\n  install:\n    disk: {{{{ .disk }}}}\n---\n{make_patch(subject)}",
+    }
+    forms = [f"configPatches: {operations}", "patches: ['@json.yaml']", "patches: ['@template.yaml']"]
+    assert_single_nodes(read(texts | {"talconfig.yaml": make_talconfig(*forms)}, "repo/talconfig.yaml"), subject, [])
+    spec = read({"talconfig.yaml": make_talconfig(*forms, "")}, "repo/talconfig.yaml")
+    assert_single_nodes(spec, subject, [f"talconfig.yaml:{line}" for line in (4, 5, 6)])
+
+
+@pytest.mark.parametrize(
+    ("patch", "name", "gap"),
+    [
+        ("machine: {features: [", "patches", "the patch at repo/talconfig.yaml:4, which is not valid YAML"),
+        (f"machine: {{{PRISM}}}".replace("true", "$ON"), "template", "`enabled` at repo/talconfig.yaml:4, which is a variable"),
+    ],
+    ids=["broken", "variable"],
+)
+def test_a_patch_of_one_node_whose_effect_is_unknown_is_a_gap(patch, name, gap):
+    spec = read({"talconfig.yaml": make_talconfig(f"patches: ['{patch}']", "", "")}, "repo/talconfig.yaml")
+    assert any(text.startswith(gap) for text in spec.facts.gaps[name])
 
 
 def test_a_whole_configuration_forbids_pods_on_its_control_plane_node_by_default():
