@@ -104,7 +104,7 @@ def _fits(field: Field, shape: Shape) -> bool:
     if shape is ANY:
         return True
     is_scalar = not isinstance(field.value, dict | list)
-    return is_scalar and (shape is SCALAR or field.text in _SWITCHES or has_variable(field.text))
+    return is_scalar and (shape is SCALAR or field.text in _SWITCHES)
 
 
 def _explain_slip(key: str, shape: Mapping[str, Shape], outer: Mapping[str, Shape]) -> str:

@@ -24,7 +24,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     convert_variables,
 )
 from kubeproof.conformance.failover.inputs.readers.shapes import ANY, ENTRIES, SCALAR, SWITCH, Shape
-from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable, nest
+from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, KUBELET, SERVING, Setting, Source, Timers
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
@@ -337,7 +337,5 @@ def _note_switches(facts: Facts, document: Field, scope: PatchScope) -> None:
     if document.get("machine", "type").text not in _WORKER_TYPES:
         switches += [(_SCHEDULABLE, document.get("cluster", name)) for name in _SCHEDULING]
     for key, switch in switches:
-        if has_variable(switch.text):  # Its value may differ from that of the other nodes.
-            facts.add_gap("template", f"`{switch.keys[-1]}` at {switch.source}, which is a variable (give the rendered file)")
-        elif switch:
+        if switch:
             facts.partial_patches.setdefault(key, []).append(scope)

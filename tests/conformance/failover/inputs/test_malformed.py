@@ -65,3 +65,20 @@ def test_a_slip_is_a_gap(text, old, new, gap):
     gaps = "\n".join(list_malformed(text.replace(old, new)))
     assert gap in gaps
     assert files.SECRET not in gaps
+
+
+@pytest.mark.parametrize("variable", ["${ON}", "{{ on }}"])
+@pytest.mark.parametrize(
+    ("text", "key"),
+    [
+        ("machine:\n  features:\n    kubePrism:\n      enabled: true\n", "`enabled` at a:4"),
+        ("cluster:\n  allowSchedulingOnControlPlanes: true\n", "`allowSchedulingOnControlPlanes` at a:2"),
+        ("tls-san: [a]\ncluster-init: true\n", "`cluster-init` at a:2"),
+        (f"{KUBEADM}featureGates:\n  EtcdLearnerMode: true\n", "`EtcdLearnerMode` at a:5"),
+    ],
+    ids=["KubePrism", "scheduling", "k3s", "kubeadm"],
+)
+def test_a_switch_that_is_a_variable_is_a_gap(text, key, variable):
+    assert "template" not in discover([Text("a", text)], Limits()).gaps
+    gaps = discover([Text("a", text.replace("true", variable))], Limits()).gaps
+    assert [*gaps["template"]] == [f"{key}, which is a variable (give the rendered file)"]
