@@ -42,7 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.model import b
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import find_stores
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, report_split
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, doubt_recovery, report_split
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
@@ -175,6 +175,7 @@ def add_ordinary_logs(
     unsettled = _explain_crashes(components.undated_crashes.values(), all_logs, has_verdict=has_verdict)
     distinct = {why: (crash.log.path, crash.line) for crash, why in unsettled.items()}
     account.gaps[:0] = [Gap(GapKind.UNSETTLED, why, (RECOVERS,), place) for why, place in distinct.items()]
+    account.gaps[:0] = map(doubt_recovery, state.unfinished_elections)
     timeline.complaint = complaints.find_complaint(all_logs, names, of_starts, state.end, has_verdict=has_verdict)
     if not (has_verdict or unsettled or timeline.complaint):
         account.gaps[:0] = _cite_unplaced_error(components)

@@ -117,9 +117,7 @@ def find_complaint(
 
 
 def _is_grave(series: _Series, end: float, *, is_alone: bool) -> bool:
-    """Whether it is a root cause that lasts or ends the logs, or if the only log ends with a repeated error or no leader."""
-    if is_alone and series.lines[0].kind in (Kind.LOSES, Kind.NO_QUORUM):
-        return True
+    """Whether it is a root cause that lasts or ends the logs, or a repeated error that ends the only log."""
     if all(line.kind is Kind.HINT and 0 < line.duration_s < STALL_S for line in series.lines):
         return False  # A healthy member sends some heartbeats late.
     is_last = series.end >= end

@@ -85,16 +85,6 @@ def test_a_pass_opens_with_a_cause_that_lasts(tmp_path, seconds, start):
     assert read_screen(saved(tmp_path, three() | {"kubelet": lines}, klog)).startswith(start)
 
 
-@pytest.mark.parametrize("has_successor", [False, True])
-def test_a_pass_opens_with_the_loss_of_a_leader_that_ends_the_only_log(tmp_path, has_successor):
-    texts = ["a became candidate at term 3", "raft.node: a lost leader b at term 3"]
-    if has_successor:
-        texts += ["a became follower at term 3", "raft.node: a elected leader c at term 3"]
-    result = check_text(tmp_path, "".join(f"{ETCD}{text}\n" for text in texts))
-    assert result.verdict is Verdict.HOLDS
-    assert read_screen(result).startswith("WARNING at 00:00:00 UTC, cp-1/etcd loses its leader") != has_successor
-
-
 def test_a_pass_does_not_open_with_late_heartbeats(tmp_path):
     texts = ["a became candidate at term 3", "a became leader at term 3", LATE, LATE]
     assert read_screen(check_text(tmp_path, "".join(f"{ETCD}{text}\n" for text in texts))).startswith("HOLDS")

@@ -17,10 +17,11 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.times impo
 
 
 class State(NamedTuple):
-    """All periods, the evidence for each split, the time of the last line, and what the logs leave open."""
+    """All periods, the evidence for each split, the elections that outlast the logs, their end, and what they leave open."""
 
     periods: list[Period]
     splits: list[splits.Split]
+    unfinished_elections: list[Period]
     end: float
     remarks: list[str]
 
@@ -39,9 +40,13 @@ def build_state(
 
     periods = [*alarms.find_alarms(logs, writes, end)]
     found = []
+    elections = []
     for store in stores:
         # With several stores, a write tells nothing about one of them.
-        periods += _follow_store(store, [] if store.name else writes)
+        own_writes = [] if store.name else writes
+        periods += _follow_store(store, own_writes)
+        if election := quorum.find_unfinished_election(store, own_writes):
+            elections.append(election)
         if split := splits.find_split(store):
             found.append(split)
             periods.append(split.period)
@@ -57,7 +62,7 @@ def build_state(
             periods.append(period)
     periods += [period for of_lease in beliefs.values() for period in holders.list_holders(of_lease)]
     periods, remarks = doubt_exits(periods, logs)
-    return State(periods, found, end, remarks)
+    return State(periods, found, elections, end, remarks)
 
 
 def _follow_store(store: Store, writes: list[float]) -> list[Period]:

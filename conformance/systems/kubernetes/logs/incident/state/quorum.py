@@ -62,6 +62,18 @@ def find_losses(store: Store, writes: list[float]) -> list[Period]:
     return [loss for loss in merge(losses, NOTICE_S) if loss.is_open or loss.duration_s]
 
 
+def find_unfinished_election(store: Store, writes: list[float]) -> Period | None:
+    """Return the time since a member has lost its leader, if all logs of a store end before it has another.
+
+    That is too short for an outage, but nothing shows that it is an ordinary election either.
+    """
+    views = [member.views[-1] for member in store.members]
+    if not all(view.has_lost_leader and view.period.is_open and not view.is_failure for view in views):
+        return None
+    first = min(views, key=_get_start).period
+    return None if any(find_written(writes, first)) else first
+
+
 def find_written(writes: list[float], period: Period) -> Iterator[Span]:
     """Yield the time after each write of a period. What has just worked is not taken for broken by a mere silence."""
     for index in range(bisect_right(writes, period.start + CLOCKS_DIFFER_S), bisect_left(writes, period.span[1])):

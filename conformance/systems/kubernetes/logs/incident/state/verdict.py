@@ -52,6 +52,12 @@ def _describe_side(side: Side) -> str:
     return f"{side.member.name} (cluster {side.cluster})" if side.cluster else side.member.name
 
 
+def doubt_recovery(election: Period) -> Gap:
+    """Return the gap for logs that end during an election."""
+    sentence = f"{describe_period(election, ' UTC')}, and the logs end too soon to tell an election from an outage"
+    return Gap(GapKind.UNSETTLED, f"{sentence}: add later logs", (RECOVERS,), election.place)
+
+
 def account_for_state(account: Account, periods: Sequence[Period], outages: Sequence[Outage]) -> None:
     """Add a gap for what continues, unless the user accepts it. Recovery holds if the logs show one, or a shutdown."""
     lasting = [(RECOVERS, outage.main) for outage in outages if outage.main.is_open]

@@ -31,6 +31,7 @@ FAILED_CAMPAIGNS = 4
 """Votes are sometimes split, but hardly three times in a row. Unlike a time, this does not depend on the election timeout."""
 _EXITED = (Status.STOPPED, Status.CRASHED, Status.REMOVED)
 _STARTS = (Kind.NAME, Kind.START)
+_OF_LOSSES = (Kind.LOSES, Kind.NO_QUORUM)
 _BEFORE_START = (Kind.ALIVE, Kind.COMPLAINS, Kind.CLUSTER, Kind.FORCED, Kind.VOTERS, Kind.ROLE)
 
 
@@ -51,6 +52,11 @@ class View:
     @property
     def is_start(self) -> bool:
         return self.lines[0].kind in _STARTS
+
+    @property
+    def has_lost_leader(self) -> bool:
+        """Whether the member has had a leader before this view, and has none in it."""
+        return self.period.value == Status.LEADERLESS and any(line.kind in _OF_LOSSES for line in self.lines)
 
     def list_complaints(self) -> list[Entry]:
         """Return the lines that show the lack of a leader. A member that is no voter never campaigns, but its start times out."""
@@ -153,7 +159,7 @@ def is_campaign(line: Entry) -> bool:
 
 
 def _lacks_leader(line: Entry) -> bool:
-    return is_campaign(line) or line.kind in (Kind.LOSES, Kind.NO_QUORUM) or line.hint == NO_LEADER
+    return is_campaign(line) or line.kind in _OF_LOSSES or line.hint == NO_LEADER
 
 
 def _finish(view: View, following: View | None) -> None:
