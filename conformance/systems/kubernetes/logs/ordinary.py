@@ -38,11 +38,11 @@ from kubeproof.conformance.systems.kubernetes.logs.incident import (
     starts,
     terms,
 )
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.model import build_state
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.model import State, build_state
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import find_stores
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, doubt_recovery, report_split
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, report_split
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
@@ -96,7 +96,7 @@ def add_ordinary_logs(
     holders: Sequence[Period],
     timeline: Timeline,
     provider: str,
-) -> tuple[CheckedTrace, list[Period]]:
+) -> tuple[CheckedTrace, State]:
     """Add the ordinary logs to a result and its account, draw them, and return the state that they show.
 
     `holders` are the periods of the `tenures` in audit logs.
@@ -144,7 +144,7 @@ def add_ordinary_logs(
     elections = coordinated.collect_coordinated(logs)
     for lease, entries in elections.items():
         coordinated.draw_decisions(entries, timeline)
-        periods += coordinated.find_logged_vacancies(entries, by_lease.get(lease, ()), tenures.get(lease, ()), state.end)
+        periods.extend(coordinated.find_logged_vacancies(entries, by_lease.get(lease, ()), tenures.get(lease, ()), state.end))
     for lease, beliefs in by_lease.items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
@@ -175,7 +175,6 @@ def add_ordinary_logs(
     unsettled = _explain_crashes(components.undated_crashes.values(), all_logs, has_verdict=has_verdict)
     distinct = {why: (crash.log.path, crash.line) for crash, why in unsettled.items()}
     account.gaps[:0] = [Gap(GapKind.UNSETTLED, why, (RECOVERS,), place) for why, place in distinct.items()]
-    account.gaps[:0] = map(doubt_recovery, state.unfinished_elections)
     timeline.complaint = complaints.find_complaint(all_logs, names, of_starts, state.end, has_verdict=has_verdict)
     if not (has_verdict or unsettled or timeline.complaint):
         account.gaps[:0] = _cite_unplaced_error(components)
@@ -193,7 +192,7 @@ def add_ordinary_logs(
         remarks.append(f"{format_count(components.skipped, 'line')} could not be used")
     lines = sum(entry.count for log in all_logs for entry in log.lines) + components.skipped
     contents = f"{format_count(lines, 'line')} of {join_names(sorted(log.name for log in all_logs))}" if all_logs else ""
-    return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), periods
+    return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), state
 
 
 def _cite_unplaced_error(components: ComponentLogs) -> list[Gap]:

@@ -99,11 +99,13 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         result = result._replace(remarks=[*result.remarks, FOR_ONLY_CLIENT])
     end = max((clock.latest for clock in checker.context.clocks.all), default=0.0)
     periods = [*list_tenures(checker.shared.tenures, end, files.locate)]
+    elections: list[Period] = []
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
-        result, logged = add_ordinary_logs(result, checker, components, tenures, periods, timeline, _recognize_provider(checker))
-        periods += logged
+        result, state = add_ordinary_logs(result, checker, components, tenures, periods, timeline, _recognize_provider(checker))
+        periods += state.periods
+        elections = state.unfinished_elections
     for of_lease in tenures.values():
         leases.draw_tenures(of_lease, timeline, files.locate)
     servers.draw_silent_servers(checker.context, tenures, timeline, files.locate)
@@ -113,7 +115,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
             leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)
-    incident = _conclude_incident(account, timeline, periods, files)
+    incident = _conclude_incident(account, timeline, periods, elections, files)
     if not result.violations:
         result = result._replace(remarks=[*_recap_incident(incident, account), *result.remarks])
     leaders = [
@@ -168,11 +170,13 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     )
 
 
-def _conclude_incident(account: Account, timeline: Timeline, periods: Sequence[Period], files: Sources) -> Incident:
+def _conclude_incident(
+    account: Account, timeline: Timeline, periods: Sequence[Period], elections: Sequence[Period], files: Sources
+) -> Incident:
     """Add the state of the control plane to the account, and return it with the timeline."""
     periods = [period for period in periods if is_plausible(period.start) and is_plausible(period.end)]
     outages = find_outages(periods)
-    account_for_state(account, periods, outages)
+    account_for_state(account, periods, outages, [election for election in elections if is_plausible(election.start)])
     return build_incident(timeline, periods, outages, files.paths)
 
 

@@ -302,35 +302,52 @@ def test_subtraction_agrees_with_sets_of_seconds(span, is_open, others):
     assert list_seconds([part.span for part in parts]) == list_seconds([span]) - list_seconds(others)
 
 
-def loses(member):
-    return [(60, f"{member} became pre-candidate at term 2"), (60, f"raft.node: {member} lost leader a at term 2")]
+def loses(member, second=60):
+    return [(second, f"{member} became pre-candidate at term 2"), (second, f"raft.node: {member} lost leader a at term 2")]
 
 
 STEPS_DOWN = [(60, "a stepped down to follower since quorum is not active"), (60, "raft.node: a lost leader a at term 2")]
 FOLLOWER = three(b=loses("b"))["cp-b"]
 UNFINISHED_ELECTIONS = {
-    "a follower's log alone": ({"cp-b": FOLLOWER}, "cp-b"),
-    "the leader's log alone": ({"cp-a": three(STEPS_DOWN)["cp-a"]}, "cp-a"),
-    "all members": (three(STEPS_DOWN, loses("b"), loses("c")), "cp-a"),
-    "an unrelated log": ({"cp-b": FOLLOWER, "kubelet": [(61, "anything")]}, "cp-b"),
+    "a follower's log alone": {"cp-b": FOLLOWER},
+    "the leader's log alone": {"cp-a": three(STEPS_DOWN)["cp-a"]},
+    "all members": three(STEPS_DOWN, loses("b", 61), loses("c", 62)),
+    "the leader is killed": three(b=loses("b", 61), c=loses("c")),
+    "a restart": {"cp-b": [*FOLLOWER, *start(63, "b", 2)]},
+    "an unrelated log": {"cp-b": FOLLOWER, "kubelet": [(61, "anything")]},
 }
 SETTLED_ELECTIONS = {
     "a successor": {"cp-b": [*FOLLOWER, *follows(61, "b", "c", 3)]},
-    "another member has a leader": three(b=loses("b"), c=follows(61, "c", "a", 3)),
+    "another member has a leader": three(b=loses("b"), c=wins(61, "c", 3)),
     "a later write": {"cp-b": FOLLOWER, "one": [(40, ATTEMPTS), (66, ACQUIRES)]},
     "a shutdown": {"cp-b": [*FOLLOWER, (61, STOPS)]},
+    "a slow shutdown": {"cp-b": three(b=[(48, STOPS), *loses("b")])["cp-b"]},
+    "the member goes on without a complaint": {"cp-b": [*FOLLOWER, (200, SLOW)]},
+    "another log goes on for an hour": {"cp-b": FOLLOWER, "api": [(40, SERVES), *HOUR_OF_WORK]},
 }
 
 
-@pytest.mark.parametrize(("logs", "member"), UNFINISHED_ELECTIONS.values(), ids=UNFINISHED_ELECTIONS)
-def test_logs_that_end_without_a_leader_are_neither_a_pass_nor_an_outage(tmp_path, logs, member):
+@pytest.mark.parametrize("logs", UNFINISHED_ELECTIONS.values(), ids=UNFINISHED_ELECTIONS)
+def test_logs_that_end_without_a_leader_are_neither_a_pass_nor_an_outage(tmp_path, logs):
     result = saved(tmp_path, logs, klog)
     first = diagnose(result).problems[0]
     assert (result.verdict, first.heading) == (Verdict.UNKNOWN, Heading.UNKNOWN)
-    assert first.sentence.startswith(f"{member} has been running without a leader since 00:00:30")
+    assert first.sentence.startswith("no member of etcd in these logs has had a leader since 00:00:30")
+    assert first.sentence.endswith("add later logs of its members")
     assert [gap.properties for gap in result.gaps] == [("control_plane_recovers",)]
 
 
 @pytest.mark.parametrize("logs", SETTLED_ELECTIONS.values(), ids=SETTLED_ELECTIONS)
 def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
     assert saved(tmp_path, logs, klog).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("logs", "subject"),
+    [({"cp-b": FOLLOWER}, "quorum"), ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api")],
+)
+def test_an_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject):
+    assert saved(tmp_path, logs, klog).verdict is Verdict.UNKNOWN
+    file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
+    file.write_text(f'"control_plane_recovers: {subject}" = "the test ends so"\n')
+    assert run(["check", str(tmp_path), "--accepted", str(file)]).returncode == 0

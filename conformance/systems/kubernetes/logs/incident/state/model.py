@@ -45,7 +45,7 @@ def build_state(
         # With several stores, a write tells nothing about one of them.
         own_writes = [] if store.name else writes
         periods += _follow_store(store, own_writes)
-        if election := quorum.find_unfinished_election(store, own_writes):
+        if election := quorum.find_unfinished_election(store, own_writes, end):
             elections.append(election)
         if split := splits.find_split(store):
             found.append(split)

@@ -15,6 +15,7 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import (
+    COLLECTION_S,
     LAG_S,
     OVERDUE_S,
     QUIET_S,
@@ -23,12 +24,13 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     Status,
     Subject,
     find_next,
+    get_start,
     merge,
     subtract,
     unite,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import Member, Store
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.views import NOTICE_S, View
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.views import NOTICE_S, View, find_last_loss
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 
@@ -47,11 +49,9 @@ def find_losses(store: Store, writes: list[float]) -> list[Period]:
             assert view is not None
             if not view.is_failure:
                 continue
-            working = [span for other in store.witnesses if other is not member for span in _find_leadership(other, view, member)]
-            working += find_written(writes, view.period)
             # Otherwise its log ends, or its process does, and neither brings the quorum back.
             is_led_again = following.period.value == Status.UP if following else not view.period.is_open
-            for part in subtract([view.period], working):
+            for part in subtract([view.period], _list_working(store, member, view, writes)):
                 if part != view.period and part.duration_s < NOTICE_S:
                     continue
                 value = Status.LOST if _is_certain(store, member, view, part) else Status.DOUBTFUL
@@ -62,16 +62,27 @@ def find_losses(store: Store, writes: list[float]) -> list[Period]:
     return [loss for loss in merge(losses, NOTICE_S) if loss.is_open or loss.duration_s]
 
 
-def find_unfinished_election(store: Store, writes: list[float]) -> Period | None:
-    """Return the time since a member has lost its leader, if all logs of a store end before it has another.
+def find_unfinished_election(store: Store, writes: list[float], end: float) -> Period | None:
+    """Return the time since a member has lost its leader, if its log ends soon after that and no other shows a leader.
 
-    That is too short for an outage, but nothing shows that it is an ordinary election either.
+    That is too short for an outage, but nothing shows that it is an ordinary election either. `end` is the last time in all logs.
     """
-    views = [member.views[-1] for member in store.members]
-    if not all(view.has_lost_leader and view.period.is_open and not view.is_failure for view in views):
+    unfinished = [
+        view.period
+        for member in store.members
+        if (view := find_last_loss(member.views))
+        and end - member.views[-1].period.end <= COLLECTION_S
+        and not _list_working(store, member, view, writes)
+    ]
+    if not unfinished:
         return None
-    first = min(views, key=_get_start).period
-    return None if any(find_written(writes, first)) else first
+    return min(unfinished, key=get_start)._replace(subject=Subject.QUORUM, name=store.name, value=Status.DOUBTFUL)
+
+
+def _list_working(store: Store, member: Member, failure: View, writes: list[float]) -> list[Span]:
+    """Return the times of a member's failure in which the store works without it."""
+    led = [span for other in store.witnesses if other is not member for span in _find_leadership(other, failure, member)]
+    return [*led, *find_written(writes, failure.period)]
 
 
 def find_written(writes: list[float], period: Period) -> Iterator[Span]:

@@ -52,23 +52,30 @@ def _describe_side(side: Side) -> str:
     return f"{side.member.name} (cluster {side.cluster})" if side.cluster else side.member.name
 
 
-def doubt_recovery(election: Period) -> Gap:
-    """Return the gap for logs that end during an election."""
-    sentence = f"{describe_period(election, ' UTC')}, and the logs end too soon to tell an election from an outage"
-    return Gap(GapKind.UNSETTLED, f"{sentence}: add later logs", (RECOVERS,), election.place)
+def account_for_state(
+    account: Account, periods: Sequence[Period], outages: Sequence[Outage], elections: Sequence[Period]
+) -> None:
+    """Add a gap for what continues, unless the user accepts it. Recovery holds if the logs show one, or a shutdown.
 
-
-def account_for_state(account: Account, periods: Sequence[Period], outages: Sequence[Outage]) -> None:
-    """Add a gap for what continues, unless the user accepts it. Recovery holds if the logs show one, or a shutdown."""
-    lasting = [(RECOVERS, outage.main) for outage in outages if outage.main.is_open]
-    lasting += [(ONE_STORE, period) for period in periods if (period.subject, period.value) == (Subject.STORES, Status.DOUBTFUL)]
-    for id_, period in reversed(lasting):
-        sentence = describe_period(period, " UTC")
+    `elections` are those of Raft that outlast the logs. One is accepted under the key of the outage that it may become.
+    """
+    shutdown = find_shutdown(periods)
+    lasting = [(RECOVERS, outage.main, describe_period(outage.main, " UTC")) for outage in outages if outage.main.is_open]
+    if not (lasting or shutdown):
+        lasting += [(RECOVERS, election, _describe_election(election)) for election in elections]
+    mismatches = [period for period in periods if (period.subject, period.value) == (Subject.STORES, Status.DOUBTFUL)]
+    lasting += [(ONE_STORE, period, describe_period(period, " UTC")) for period in mismatches]
+    for id_, period, sentence in reversed(lasting):
         if try_accept(Finding(id_, sentence), account, f"{id_}: {period.subject} {period.name}".strip()):
             account.outside[id_] = "the file of --accepted allows that the logs end in this state"
         else:
             account.gaps.insert(0, Gap(GapKind.UNSETTLED, sentence, (id_,), period.place))
     failures = [period for period in periods if period.is_failure]
     has_recovered = bool(outages) or (bool(failures) and not any(period.is_open for period in failures))
-    if not lasting and (has_recovered or find_shutdown(periods)):
+    if not lasting and (has_recovered or shutdown):
         account.checked.append(RECOVERS)
+
+
+def _describe_election(election: Period) -> str:
+    lack = describe_period(election, " UTC")
+    return f"{lack}, and they end too soon to tell an election from an outage: add later logs of its members"

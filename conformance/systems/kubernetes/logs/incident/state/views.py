@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from itertools import pairwise, takewhile
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.starts import START_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import (
@@ -53,11 +54,6 @@ class View:
     def is_start(self) -> bool:
         return self.lines[0].kind in _STARTS
 
-    @property
-    def has_lost_leader(self) -> bool:
-        """Whether the member has had a leader before this view, and has none in it."""
-        return self.period.value == Status.LEADERLESS and any(line.kind in _OF_LOSSES for line in self.lines)
-
     def list_complaints(self) -> list[Entry]:
         """Return the lines that show the lack of a leader. A member that is no voter never campaigns, but its start times out."""
         return [line for line in self.lines if _lacks_leader(line) or (self.is_start and "request timed out" in line.error)]
@@ -101,6 +97,20 @@ def follow_member(name: str, lines: Sequence[Entry], leaders: Mapping[int, str])
         view.is_bootstrap = view.is_start and view.period.duration_s <= START_S
     views[-1].is_whole_log = all(view.period.value == Status.UP and not view.confirmed for view in views[:-1])
     return views
+
+
+def find_last_loss(views: Sequence[View]) -> View | None:
+    """Return the view since a member has lost its leader, if its log ends without another, and too soon for a failure.
+
+    A restart is no recovery, so that view lasts through later starts.
+    """
+    leaderless = [*takewhile(lambda view: view.period.value == Status.LEADERLESS, reversed(views))]
+    if not leaderless or not views[-1].period.is_open or any(view.is_failure for view in leaderless):
+        return None
+    # A member that is slow to shut down loses its leader, too.
+    stopping = [view for before, view in pairwise(views) if before.period.value == Status.STOPPED and not view.is_start]
+    losses = [view for view in leaderless if view not in stopping and any(line.kind in _OF_LOSSES for line in view.lines)]
+    return replace(losses[-1], period=losses[-1].period._replace(is_open=True)) if losses else None
 
 
 def _take_preamble(view: View, start: Entry) -> list[Entry]:
