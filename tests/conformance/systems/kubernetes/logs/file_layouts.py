@@ -7,11 +7,13 @@ from itertools import pairwise
 
 SCATTERED = "{part}.txt"
 """No name tells which parts belong together, and their lines may not tell it either."""
+ANONYMOUS = "{container}.txt{rotation}"
+"""No name tells the program, and nor does the only line of a failed start."""
 LAYOUTS = (
     "kube-system_{program}-{node}_0a1b/{program}/{start}.log{rotation}",
     "{program}-{node}{age}.log{rotation}",
     "{node}/{program} [{container}].log{rotation}",
-    "{container}.txt{rotation}",
+    ANONYMOUS,
     SCATTERED,
 )
 AGES = ("", "-previous", "-exited", "-old")

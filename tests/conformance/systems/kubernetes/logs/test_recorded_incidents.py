@@ -12,7 +12,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.check.screens import format_result
-from tests.conformance.systems.kubernetes.logs.file_layouts import LAYOUTS, SCATTERED, rearrange
+from tests.conformance.systems.kubernetes.logs.file_layouts import ANONYMOUS, LAYOUTS, SCATTERED, rearrange
 from tests.conformance.systems.kubernetes.logs.recorded_incidents import Excerpt, Recording, Statement, format_time
 from tests.recorded import TESTDATA
 from tools.incidents.faults import FAULTS
@@ -59,7 +59,9 @@ def list_mistakes(recording, excerpt, statements, verdict):
         # A part of the logs may have nothing to check.
         is_whole = excerpt.start == recording.start and not excerpt.omitted
         is_unordered = excerpt.layout == SCATTERED or (excerpt.layout and recording.has_untimed_log(excerpt))
-        is_right = verdict is Verdict.HOLDS or (verdict is Verdict.UNKNOWN and (is_unordered or not is_whole))
+        has_unnamed_start = excerpt.layout == ANONYMOUS and recording.folder.name.startswith("failed-start")
+        may_be_unknown = is_unordered or has_unnamed_start or not is_whole
+        is_right = verdict is Verdict.HOLDS or (verdict is Verdict.UNKNOWN and may_be_unknown)
     if not is_right:
         yield f"verdict: {verdict.value}"
 
