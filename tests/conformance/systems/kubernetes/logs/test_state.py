@@ -307,6 +307,8 @@ def loses(member, second=60):
 
 
 STEPS_DOWN = [(60, "a stepped down to follower since quorum is not active"), (60, "raft.node: a lost leader a at term 2")]
+REMOVES_C = [(59, "removed member c from cluster c1")]
+IS_REMOVED = "the member has been permanently removed from the cluster"
 FOLLOWER = three(b=loses("b"))["cp-b"]
 UNFINISHED_ELECTIONS = {
     "a follower's log alone": {"cp-b": FOLLOWER},
@@ -314,6 +316,8 @@ UNFINISHED_ELECTIONS = {
     "all members": three(STEPS_DOWN, loses("b", 61), loses("c", 62)),
     "the leader is killed": three(b=loses("b", 61), c=loses("c")),
     "a restart": {"cp-b": [*FOLLOWER, *start(63, "b", 2)]},
+    "an orderly restart": {"cp-b": [*FOLLOWER, (61, STOPS), *start(63, "b", 2)]},
+    "only the leader is shut down": {"cp-a": three([(59, STOPS)])["cp-a"], "cp-b": loses("b")},
     "an unrelated log": {"cp-b": FOLLOWER, "kubelet": [(61, "anything")]},
 }
 SETTLED_ELECTIONS = {
@@ -321,6 +325,8 @@ SETTLED_ELECTIONS = {
     "another member has a leader": three(b=loses("b"), c=wins(61, "c", 3)),
     "a later write": {"cp-b": FOLLOWER, "one": [(40, ATTEMPTS), (66, ACQUIRES)]},
     "a shutdown": {"cp-b": [*FOLLOWER, (61, STOPS)]},
+    "a removal": three(REMOVES_C, REMOVES_C, loses("c")),
+    "a slow exit after a removal": {"cp-c": three(c=[(48, IS_REMOVED), *loses("c")])["cp-c"]},
     "a slow shutdown": {"cp-b": three(b=[(48, STOPS), *loses("b")])["cp-b"]},
     "the member goes on without a complaint": {"cp-b": [*FOLLOWER, (200, SLOW)]},
     "another log goes on for an hour": {"cp-b": FOLLOWER, "api": [(40, SERVES), *HOUR_OF_WORK]},
@@ -333,7 +339,7 @@ def test_logs_that_end_without_a_leader_are_neither_a_pass_nor_an_outage(tmp_pat
     first = diagnose(result).problems[0]
     assert (result.verdict, first.heading) == (Verdict.UNKNOWN, Heading.UNKNOWN)
     assert first.sentence.startswith("no member of etcd in these logs has had a leader since 00:00:30")
-    assert first.sentence.endswith("add later logs of its members")
+    assert first.sentence.endswith("add later logs of the members")
     assert [gap.properties for gap in result.gaps] == [("control_plane_recovers",)]
 
 
@@ -343,11 +349,16 @@ def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
 
 
 @pytest.mark.parametrize(
-    ("logs", "subject"),
-    [({"cp-b": FOLLOWER}, "quorum"), ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api")],
+    ("logs", "subject", "code"),
+    [
+        ({"cp-b": FOLLOWER}, "quorum", 0),
+        ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api", 0),
+        (three([(40, RAISED), *STEPS_DOWN], loses("b"), loses("c")), "alarm", 2),
+    ],
+    ids=["quorum", "api", "alarm"],
 )
-def test_an_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject):
+def test_only_a_related_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject, code):
     assert saved(tmp_path, logs, klog).verdict is Verdict.UNKNOWN
     file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
     file.write_text(f'"control_plane_recovers: {subject}" = "the test ends so"\n')
-    assert run(["check", str(tmp_path), "--accepted", str(file)]).returncode == 0
+    assert run(["check", str(tmp_path), "--accepted", str(file)]).returncode == code

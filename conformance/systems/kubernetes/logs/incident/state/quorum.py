@@ -67,10 +67,12 @@ def find_unfinished_election(store: Store, writes: list[float], end: float) -> P
 
     That is too short for an outage, but nothing shows that it is an ordinary election either. `end` is the last time in all logs.
     """
+    removed = {line.other for member in store.members for line in member.select(Kind.REMOVES)}
     unfinished = [
         view.period
         for member in store.members
         if (view := find_last_loss(member.views))
+        and not (member.ids and member.ids <= removed)
         and end - member.views[-1].period.end <= COLLECTION_S
         and not _list_working(store, member, view, writes)
     ]

@@ -59,10 +59,11 @@ def account_for_state(
 
     `elections` are those of Raft that outlast the logs. One is accepted under the key of the outage that it may become.
     """
-    shutdown = find_shutdown(periods)
-    lasting = [(RECOVERS, outage.main, describe_period(outage.main, " UTC")) for outage in outages if outage.main.is_open]
-    if not (lasting or shutdown):
-        lasting += [(RECOVERS, election, _describe_election(election)) for election in elections]
+    failing = [outage.main for outage in outages if outage.main.is_open]
+    lasting = [(RECOVERS, period, describe_period(period, " UTC")) for period in failing]
+    for election in elections:
+        if not any(_may_be_same_event(period, election) for period in failing):
+            lasting.append((RECOVERS, election, _describe_election(election)))
     mismatches = [period for period in periods if (period.subject, period.value) == (Subject.STORES, Status.DOUBTFUL)]
     lasting += [(ONE_STORE, period, describe_period(period, " UTC")) for period in mismatches]
     for id_, period, sentence in reversed(lasting):
@@ -72,10 +73,17 @@ def account_for_state(
             account.gaps.insert(0, Gap(GapKind.UNSETTLED, sentence, (id_,), period.place))
     failures = [period for period in periods if period.is_failure]
     has_recovered = bool(outages) or (bool(failures) and not any(period.is_open for period in failures))
-    if not lasting and (has_recovered or shutdown):
+    if not lasting and (has_recovered or find_shutdown(periods)):
         account.checked.append(RECOVERS)
+
+
+def _may_be_same_event(outage: Period, election: Period) -> bool:
+    """Whether an outage is that of the election's store, or of a service that fails without the store's leader."""
+    if outage.subject is Subject.QUORUM:
+        return outage.name == election.name
+    return outage.subject is not Subject.ALARM
 
 
 def _describe_election(election: Period) -> str:
     lack = describe_period(election, " UTC")
-    return f"{lack}, and they end too soon to tell an election from an outage: add later logs of its members"
+    return f"{lack}, and the logs end too soon to tell an election from an outage: add later logs of the members"

@@ -102,14 +102,17 @@ def follow_member(name: str, lines: Sequence[Entry], leaders: Mapping[int, str])
 def find_last_loss(views: Sequence[View]) -> View | None:
     """Return the view since a member has lost its leader, if its log ends without another, and too soon for a failure.
 
-    A restart is no recovery, so that view lasts through later starts.
+    A restart is no recovery, so that view lasts through later stops and starts.
     """
-    leaderless = [*takewhile(lambda view: view.period.value == Status.LEADERLESS, reversed(views))]
-    if not leaderless or not views[-1].period.is_open or any(view.is_failure for view in leaderless):
+    if views[-1].period.value != Status.LEADERLESS or not views[-1].period.is_open:
         return None
-    # A member that is slow to shut down loses its leader, too.
-    stopping = [view for before, view in pairwise(views) if before.period.value == Status.STOPPED and not view.is_start]
-    losses = [view for view in leaderless if view not in stopping and any(line.kind in _OF_LOSSES for line in view.lines)]
+    since_leader = [*takewhile(lambda view: view.period.value in (Status.LEADERLESS, Status.STOPPED), reversed(views))]
+    if any(view.is_failure for view in since_leader):
+        return None
+    # A member that has been stopped or removed loses its leader by design, however long it takes to exit.
+    exiting = [view for before, view in pairwise(views) if before.period.value in _EXITED and not view.is_start]
+    leaderless = [view for view in since_leader if view.period.value == Status.LEADERLESS and view not in exiting]
+    losses = [view for view in leaderless if any(line.kind in _OF_LOSSES for line in view.lines)]
     return replace(losses[-1], period=losses[-1].period._replace(is_open=True)) if losses else None
 
 
