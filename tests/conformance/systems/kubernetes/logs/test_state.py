@@ -308,7 +308,7 @@ def loses(member, second=60):
 
 STEPS_DOWN = [(60, "a stepped down to follower since quorum is not active"), (60, "raft.node: a lost leader a at term 2")]
 REMOVES_C = [(59, "removed member c from cluster c1")]
-IS_REMOVED = "the member has been permanently removed from the cluster"
+LEARNS_OF_REMOVAL = "the member has been permanently removed from the cluster"
 FOLLOWER = three(b=loses("b"))["cp-b"]
 UNFINISHED_ELECTIONS = {
     "a follower's log alone": {"cp-b": FOLLOWER},
@@ -318,6 +318,9 @@ UNFINISHED_ELECTIONS = {
     "a restart": {"cp-b": [*FOLLOWER, *start(63, "b", 2)]},
     "an orderly restart": {"cp-b": [*FOLLOWER, (61, STOPS), *start(63, "b", 2)]},
     "only the leader is shut down": {"cp-a": three([(59, STOPS)])["cp-a"], "cp-b": loses("b")},
+    "a return after a removal": three(
+        [(40, "removed member c from cluster c1")], [], [*start(46, "c", 2), *follows(48, "c", "a", 2), *loses("c")]
+    ),
     "an unrelated log": {"cp-b": FOLLOWER, "kubelet": [(61, "anything")]},
 }
 SETTLED_ELECTIONS = {
@@ -326,8 +329,9 @@ SETTLED_ELECTIONS = {
     "a later write": {"cp-b": FOLLOWER, "one": [(40, ATTEMPTS), (66, ACQUIRES)]},
     "a shutdown": {"cp-b": [*FOLLOWER, (61, STOPS)]},
     "a removal": three(REMOVES_C, REMOVES_C, loses("c")),
-    "a slow exit after a removal": {"cp-c": three(c=[(48, IS_REMOVED), *loses("c")])["cp-c"]},
+    "a slow exit after a removal": {"cp-c": three(c=[(48, LEARNS_OF_REMOVAL), *loses("c")])["cp-c"]},
     "a slow shutdown": {"cp-b": three(b=[(48, STOPS), *loses("b")])["cp-b"]},
+    "a slow shutdown after the loss": {"cp-b": [*FOLLOWER, (61, STOPS), *campaigns("b", 73, 73)]},
     "the member goes on without a complaint": {"cp-b": [*FOLLOWER, (200, SLOW)]},
     "another log goes on for an hour": {"cp-b": FOLLOWER, "api": [(40, SERVES), *HOUR_OF_WORK]},
 }
@@ -354,8 +358,9 @@ def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
         ({"cp-b": FOLLOWER}, "quorum", 0),
         ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api", 0),
         (three([(40, RAISED), *STEPS_DOWN], loses("b"), loses("c")), "alarm", 2),
+        ({"cp-b": three(b=loses("b", 4000))["cp-b"], "one": [*HOLDER, (45, "panic: no")]}, "election kube-system/kcm", 2),
     ],
-    ids=["quorum", "api", "alarm"],
+    ids=["quorum", "api", "alarm", "an older outage"],
 )
 def test_only_a_related_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject, code):
     assert saved(tmp_path, logs, klog).verdict is Verdict.UNKNOWN

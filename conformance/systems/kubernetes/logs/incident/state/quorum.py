@@ -67,18 +67,24 @@ def find_unfinished_election(store: Store, writes: list[float], end: float) -> P
 
     That is too short for an outage, but nothing shows that it is an ordinary election either. `end` is the last time in all logs.
     """
-    removed = {line.other for member in store.members for line in member.select(Kind.REMOVES)}
     unfinished = [
         view.period
         for member in store.members
         if (view := find_last_loss(member.views))
-        and not (member.ids and member.ids <= removed)
+        and not _stays_removed(store, member)
         and end - member.views[-1].period.end <= COLLECTION_S
         and not _list_working(store, member, view, writes)
     ]
     if not unfinished:
         return None
     return min(unfinished, key=get_start)._replace(subject=Subject.QUORUM, name=store.name, value=Status.DOUBTFUL)
+
+
+def _stays_removed(store: Store, member: Member) -> bool:
+    """Whether a member has learnt of no leader since its removal. A restore can bring it back under its old id."""
+    last_led = max((view.period.start for view in member.views if view.leader), default=-inf)
+    removals = [line for peer in store.members for line in peer.select(Kind.REMOVES) if last_led <= line.time + NOTICE_S]
+    return bool(member.ids) and member.ids <= {line.other for line in removals}
 
 
 def _list_working(store: Store, member: Member, failure: View, writes: list[float]) -> list[Span]:

@@ -14,7 +14,7 @@ from kubeproof.conformance.run.format import TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, find_shutdown
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period, Status, Subject
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.splits import Side, Split
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.wording import describe_period
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
@@ -78,10 +78,10 @@ def account_for_state(
 
 
 def _may_be_same_event(outage: Period, election: Period) -> bool:
-    """Whether an outage is that of the election's store, or of a service that fails without the store's leader."""
+    """Whether an outage is that of the election's store, or of a service that has failed since it lost its leader."""
     if outage.subject is Subject.QUORUM:
         return outage.name == election.name
-    return outage.subject is not Subject.ALARM
+    return outage.subject is not Subject.ALARM and outage.start >= election.start - LAG_S
 
 
 def _describe_election(election: Period) -> str:

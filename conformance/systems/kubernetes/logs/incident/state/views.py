@@ -104,13 +104,13 @@ def find_last_loss(views: Sequence[View]) -> View | None:
 
     A restart is no recovery, so that view lasts through later stops and starts.
     """
-    if views[-1].period.value != Status.LEADERLESS or not views[-1].period.is_open:
+    # A member that is on its way out loses its leader by design, however long it takes to exit.
+    exiting = [view for before, view in pairwise(views) if before.period.value in _EXITED and not view.is_start]
+    if views[-1].period.value != Status.LEADERLESS or not views[-1].period.is_open or views[-1] in exiting:
         return None
     since_leader = [*takewhile(lambda view: view.period.value in (Status.LEADERLESS, Status.STOPPED), reversed(views))]
     if any(view.is_failure for view in since_leader):
         return None
-    # A member that has been stopped or removed loses its leader by design, however long it takes to exit.
-    exiting = [view for before, view in pairwise(views) if before.period.value in _EXITED and not view.is_start]
     leaderless = [view for view in since_leader if view.period.value == Status.LEADERLESS and view not in exiting]
     losses = [view for view in leaderless if any(line.kind in _OF_LOSSES for line in view.lines)]
     return replace(losses[-1], period=losses[-1].period._replace(is_open=True)) if losses else None
