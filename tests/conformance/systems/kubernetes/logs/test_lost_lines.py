@@ -15,6 +15,7 @@ from tests.conformance.systems.kubernetes.logs.test_components import (
     BINDS,
     cluster,
     etcd_3_4,
+    follows,
     hclog,
     klog,
     klog_json,
@@ -85,7 +86,8 @@ def test_a_log_that_contradicts_nothing_has_no_gap(tmp_path, lines):
     ],
 )
 def test_a_lost_line_of_etcd_puts_only_its_property_in_doubt(tmp_path, lines, doubted):
-    properties = saved(tmp_path, cluster(a=lines)).details["properties"]
+    logs = cluster(a=[*lines, *follows(50, "a", "b", 6)], b=wins(50, "b", 6))
+    properties = saved(tmp_path, logs).details["properties"]
     assert {name: verdict for name, verdict in properties.items() if verdict != "holds"} == (
         {doubted: "unknown"} if doubted else {}
     )
