@@ -7,6 +7,7 @@ rejects the file or silently ignores that part. No message quotes the document, 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from enum import Enum
 from typing import TypeAlias
@@ -59,6 +60,8 @@ POD_SPEC: Shape = {
 """A static pod passes no API server, which would reject a wrong shape."""
 IS_ENCRYPTED = "which SOPS has encrypted (give the decrypted file)"
 _SWITCHES = ("true", "false")
+_VARIABLE_KEY = re.compile(r"\$[A-Z{(]|\{\{|<\w")
+"""Fewer keys than values are variables: capitals are usual in `env`, and `$schema` or `$setElementOrder` is meant literally."""
 
 
 def check(facts: Facts, field: Field, shape: Shape) -> None:
@@ -82,6 +85,8 @@ def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name:
                 yield MALFORMED, f"the key at {field.get(key).source}, which has {NO_BREAK_SPACE}"
             elif key in fitting:
                 yield from _list_problems(field.get(key), fitting[key], fitting, f"`{key}`")
+            elif fitting and _VARIABLE_KEY.search(key):
+                yield "template", f"the key at {field.get(key).source}, which is a variable (give the rendered file)"
             elif OTHERS in fitting:
                 yield from _list_problems(field.get(key), fitting[OTHERS], fitting, f"an entry of {name}")
             elif slip := _explain_slip(key, fitting, outer):

@@ -67,6 +67,23 @@ def test_a_slip_is_a_gap(text, old, new, gap):
     assert files.SECRET not in gaps
 
 
+@pytest.mark.parametrize("variable", ["${KEY}", "{{ key }}"])
+@pytest.mark.parametrize(
+    ("text", "key"),
+    [(KUBE_VIP, "env"), (f"{KUBEADM}apiServer:\n  extraArgs:\n    goaway-chance: '0'\n", "goaway-chance")],
+    ids=["a field", "a flag"],
+)
+def test_a_key_that_is_a_variable_is_a_gap(text, key, variable):
+    assert "template" not in discover([Text("a", text)], Limits()).gaps
+    [gap] = discover([Text("a", text.replace(f"{key}:", f"{variable}:"))], Limits()).gaps["template"]
+    assert gap.startswith("the key at a:")
+
+
+@pytest.mark.parametrize("key", ["$schema", "$setElementOrder/containers", "GOGC"])
+def test_a_key_that_is_meant_literally_is_no_gap(key):
+    assert not discover([Text("a", f"{KUBEADM}{key}: a\n")], Limits()).gaps.keys() & {"template", MALFORMED}
+
+
 @pytest.mark.parametrize("variable", ["${ON}", "{{ on }}"])
 @pytest.mark.parametrize(
     ("text", "key"),
