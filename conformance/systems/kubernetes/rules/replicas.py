@@ -289,18 +289,31 @@ def _find_deployment_versions(write: Write, history: History) -> list[Object]:
 
 def _list_possible_caches(write: Write, history: History) -> list[list[Object]]:
     """Return each state of a Deployment's ReplicaSets on which the write of one of them may be based."""
+    predecessor = _find_previous_revision(write, history)
 
     def is_observed(earlier: Write) -> bool:
-        # An update has the resourceVersion of the last status, and a revision is one more than the highest in the cache.
+        # An update has the resourceVersion of the last status.
         is_status = earlier.actor in REPLICA_CONTROLLERS and uid(earlier.value) == uid(write.value)
-        return (
-            is_status
-            or _read_annotation(earlier.old, "revision")
-            < _read_annotation(earlier.new, "revision")
-            == _read_annotation(write.new, "revision") - 1
-        )
+        return is_status or earlier is predecessor
 
     return [*history.iter_recent_controlled("replicasets", controller(write.value), is_observed)]
+
+
+def _find_previous_revision(write: Write, history: History) -> Write | None:
+    """Return the write that has introduced the revision before that of a ReplicaSet, if that write is recent.
+
+    A revision is one more than the highest in the cache, so the cache has that write. It may lack a later one with the same
+    revision, which the controller gives twice if it has not observed its own ReplicaSet.
+    """
+    owner, previous = controller(write.value), _read_annotation(write.new, "revision") - 1
+    recent = [
+        earlier
+        for earlier in history.list_recent_writes("replicasets", owner)
+        if _read_annotation(earlier.old, "revision") < _read_annotation(earlier.new, "revision") == previous
+    ]
+    siblings = history.before.list_controlled("replicasets", owner)
+    holders = {uid(sibling) for sibling in siblings if _read_annotation(sibling, "revision") == previous}
+    return recent[0] if recent and holders <= {uid(earlier.new) for earlier in recent} else None
 
 
 @on_rollout(source=PAGE + "#max-surge", monotone="replicasets")

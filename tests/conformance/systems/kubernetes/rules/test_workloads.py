@@ -167,6 +167,13 @@ def test_a_revision_proves_that_the_old_replica_set_was_cached(cluster, revision
     assert create_new(cluster, web, 4, revision) == expected
 
 
+@pytest.mark.parametrize(("count", "expected"), [(1, {}), (2, {"surge_is_kept": "expected at most 5 replicas in all, got 6"})])
+def test_a_revision_that_was_given_twice_proves_only_the_first(cluster, count, expected):
+    web, _ = begin_rollout(cluster)
+    cluster.put("replicasets", "overlooked", web, noted(1), spec={"replicas": 4, "template": template("other")})
+    assert create_new(cluster, web, count) == expected
+
+
 def test_old_replicas_go_only_within_max_unavailable(cluster):
     web, old = begin_rollout(cluster)
     assert not create_new(cluster, web, 1)
