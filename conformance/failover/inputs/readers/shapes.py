@@ -60,7 +60,7 @@ POD_SPEC: Shape = {
 """A static pod passes no API server, which would reject a wrong shape."""
 IS_ENCRYPTED = "which SOPS has encrypted (give the decrypted file)"
 _SWITCHES = ("true", "false")
-_VARIABLE_KEY = re.compile(r"\$[A-Z{(]|\{\{|<\w")
+_VARIABLE_KEY = re.compile(r"\$[A-Z0-9{(]|\{\{|<\w")
 """Fewer keys than values are variables: capitals are usual in `env`, and `$schema` or `$setElementOrder` is meant literally."""
 
 
