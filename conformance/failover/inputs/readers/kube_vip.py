@@ -57,7 +57,7 @@ UNMODELLED = {
 }
 VERSION = re.compile(r":v?(\d{1,4})\.(\d{1,4})\.")
 OFF = ("", "false", "f", "0")
-VALUES_SHAPE: Shape = {"config": {"address": SCALAR}, "image": {"tag": SCALAR}, "env": {}}
+VALUES_SHAPE: Shape = {"config": {"address": SCALAR}, "image": {"tag": SCALAR}, "env": {shapes.OTHERS: shapes.ANY}}
 
 
 def find_container(pod_spec: Field) -> Field | None:

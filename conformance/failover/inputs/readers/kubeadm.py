@@ -53,7 +53,11 @@ NODE_SHAPE: Shape = {
     "controlPlane": {"localAPIEndpoint": _LOCAL_ENDPOINT},
     "skipPhases": [SCALAR],
 }
-KUBELET_SHAPE: Shape = {"nodeLeaseDurationSeconds": SCALAR, "featureGates": {}, "registerWithTaints": TAINTS}
+KUBELET_SHAPE: Shape = {
+    "nodeLeaseDurationSeconds": SCALAR,
+    "featureGates": {shapes.OTHERS: shapes.ANY},
+    "registerWithTaints": TAINTS,
+}
 SCHEDULER_SHAPE: Shape = {
     "leaderElection": {keys[1]: SCALAR for keys in SCHEDULER_FIELDS.values() if keys[0] == "leaderElection"},
     "clientConnection": {"qps": SCALAR},

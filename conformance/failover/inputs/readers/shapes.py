@@ -2,7 +2,8 @@
 
 A shape names only the keys that are read. Others are not examined, except for those that look like a slip of the hand: a
 misspelling of a key that is read, or such a key one level too high or too low. Each finding is a gap, since an installer either
-rejects the file or silently ignores that part. No message quotes the document, which has tokens and keys.
+rejects the file or silently ignores that part. So is a key that is a variable, since it may stand for one that is read. No
+message quotes the document, which has tokens and keys.
 """
 
 from __future__ import annotations
@@ -60,8 +61,8 @@ POD_SPEC: Shape = {
 """A static pod passes no API server, which would reject a wrong shape."""
 IS_ENCRYPTED = "which SOPS has encrypted (give the decrypted file)"
 _SWITCHES = ("true", "false")
-_VARIABLE_KEY = re.compile(r"\$[A-Z0-9{(]|\{\{|<\w")
-"""Fewer keys than values are variables: capitals are usual in `env`, and `$schema` or `$setElementOrder` is meant literally."""
+_VARIABLE_KEY = re.compile(r"\$(?!schema|ref\b|retainKeys|setElementOrder|deleteFromPrimitiveList)[\w{(]|\{\{|<\w")
+"""Stricter than `has_variable`, because capitals are usual in `env`, and schemas and patches have keys that start with `$`."""
 
 
 def check(facts: Facts, field: Field, shape: Shape) -> None:
@@ -85,7 +86,7 @@ def _list_problems(field: Field, shape: Shape, outer: Mapping[str, Shape], name:
                 yield MALFORMED, f"the key at {field.get(key).source}, which has {NO_BREAK_SPACE}"
             elif key in fitting:
                 yield from _list_problems(field.get(key), fitting[key], fitting, f"`{key}`")
-            elif fitting and _VARIABLE_KEY.search(key):
+            elif fitting and _VARIABLE_KEY.search(key):  # An empty shape only asks for a mapping.
                 yield "template", f"the key at {field.get(key).source}, which is a variable (give the rendered file)"
             elif OTHERS in fitting:
                 yield from _list_problems(field.get(key), fitting[OTHERS], fitting, f"an entry of {name}")

@@ -67,11 +67,15 @@ def test_a_slip_is_a_gap(text, old, new, gap):
     assert files.SECRET not in gaps
 
 
-@pytest.mark.parametrize("variable", ["${KEY}", "{{ key }}"])
+@pytest.mark.parametrize("variable", ["${KEY}", "{{ key }}", "$key"])
 @pytest.mark.parametrize(
     ("text", "key"),
-    [(KUBE_VIP, "env"), (f"{KUBEADM}apiServer:\n  extraArgs:\n    goaway-chance: '0'\n", "goaway-chance")],
-    ids=["a field", "a flag"],
+    [
+        (KUBE_VIP, "env"),
+        (f"{KUBEADM}apiServer:\n  extraArgs:\n    goaway-chance: '0'\n", "goaway-chance"),
+        ("config: {address: 192.0.2.9}\nenv:\n  cp_enable: 'true'\n  vip_leaseduration: '300'\n", "vip_leaseduration"),
+    ],
+    ids=["a field", "a flag", "the values of a chart"],
 )
 def test_a_key_that_is_a_variable_is_a_gap(text, key, variable):
     assert "template" not in discover([Text("a", text)], Limits()).gaps
