@@ -317,9 +317,15 @@ UNFINISHED_ELECTIONS = {
     "the leader is killed": three(b=loses("b", 61), c=loses("c")),
     "a restart": {"cp-b": [*FOLLOWER, *start(63, "b", 2)]},
     "an orderly restart": {"cp-b": [*FOLLOWER, (61, STOPS), *start(63, "b", 2)]},
+    "a restart whose start is missing": {"cp-b": [*FOLLOWER, (61, STOPS), *campaigns("b", 200, 202)]},
     "only the leader is shut down": {"cp-a": three([(59, STOPS)])["cp-a"], "cp-b": loses("b")},
     "a return after a removal": three(
         [(40, "removed member c from cluster c1")], [], [*start(46, "c", 2), *follows(48, "c", "a", 2), *loses("c")]
+    ),
+    "a removal that is logged again after the return": three(
+        [(second, "removed member c from cluster c1") for second in (40, 55)],
+        [],
+        [*start(46, "c", 2), *follows(48, "c", "a", 2), *loses("c")],
     ),
     "an unrelated log": {"cp-b": FOLLOWER, "kubelet": [(61, "anything")]},
 }

@@ -82,9 +82,10 @@ def find_unfinished_election(store: Store, writes: list[float], end: float) -> P
 
 def _stays_removed(store: Store, member: Member) -> bool:
     """Whether a member has learnt of no leader since its removal. A restore can bring it back under its old id."""
-    last_led = max((view.period.start for view in member.views if view.leader), default=-inf)
-    removals = [line for peer in store.members for line in peer.select(Kind.REMOVES) if last_led <= line.time + NOTICE_S]
-    return bool(member.ids) and member.ids <= {line.other for line in removals}
+    removals = [line for peer in store.members for line in peer.select(Kind.REMOVES)]
+    times = [min((line.time for line in removals if line.other == id_), default=inf) for id_ in member.ids]
+    noticed = max(times, default=inf) + NOTICE_S  # Until it has noticed its removal, it may still follow an election.
+    return noticed < inf and not any(view.leader and view.period.start > noticed for view in member.views)
 
 
 def _list_working(store: Store, member: Member, failure: View, writes: list[float]) -> list[Span]:

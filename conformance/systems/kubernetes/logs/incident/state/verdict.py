@@ -78,7 +78,7 @@ def account_for_state(
 
 
 def _may_be_same_event(outage: Period, election: Period) -> bool:
-    """Whether an outage is that of the election's store, or of a service that has failed since it lost its leader."""
+    """Whether an outage is that of the election's store, or of a service that has failed since the store lost its leader."""
     if outage.subject is Subject.QUORUM:
         return outage.name == election.name
     return outage.subject is not Subject.ALARM and outage.start >= election.start - LAG_S
