@@ -168,8 +168,11 @@ def test_a_revision_proves_that_the_old_replica_set_was_cached(cluster, revision
 
 
 @pytest.mark.parametrize(("count", "expected"), [(1, {}), (2, {"surge_is_kept": "expected at most 5 replicas in all, got 6"})])
-def test_a_revision_that_was_given_twice_proves_only_the_first(cluster, count, expected):
+@pytest.mark.parametrize("is_first_recent", [True, False])
+def test_a_revision_that_was_given_twice_proves_only_the_first(cluster, is_first_recent, count, expected):
     web, _ = begin_rollout(cluster)
+    if not is_first_recent:
+        cluster.settle()
     cluster.put("replicasets", "overlooked", web, noted(1), spec={"replicas": 4, "template": template("other")})
     assert create_new(cluster, web, count) == expected
 
