@@ -313,7 +313,7 @@ def _find_previous_revision(write: Write, history: History) -> Write | None:
     ]
     siblings = history.before.list_controlled("replicasets", owner)
     holders = {uid(sibling) for sibling in siblings if _read_annotation(sibling, "revision") == previous}
-    has_older_holder = bool(holders - {uid(earlier.new) for earlier in recent})
+    has_older_holder = bool(holders - {uid(earlier.value) for earlier in recent})
     return recent[0] if recent and not has_older_holder else None
 
 
