@@ -139,7 +139,7 @@ def resize_by_two_leaders(recording, first_size, second_size):
     """One leader resizes the first ReplicaSet. The other has not observed that, and resizes the second."""
     recording.add_step()
     for replica, pattern, size in zip((2, 3), name_replica_sets(recording), (first_size, second_size), strict=True):
-        patch = {"metadata": {"annotations": {REVISION: str(replica)}}, "spec": {"replicas": size}}
+        patch = {"metadata": {"annotations": {REVISION: str(replica + 1)}}, "spec": {"replicas": size}}
         recording.write(pattern, patch, actor="deployment-controller", replica=replica, verb="update")
     first, second = recording.select("replicasets*")[-2:]
     second.observed = first.position
