@@ -318,6 +318,7 @@ UNFINISHED_ELECTIONS = {
     "a restart": {"cp-b": [*FOLLOWER, *start(63, "b", 2)]},
     "an orderly restart": {"cp-b": [*FOLLOWER, (61, STOPS), *start(63, "b", 2)]},
     "a restart whose start is missing": {"cp-b": [*FOLLOWER, (61, STOPS), *campaigns("b", 200, 202)]},
+    "a loss long after a shutdown": {"cp-b": [*start(-100, "b", 1), *follows(-95, "b", "a", 2), (0, STOPS), *loses("b")]},
     "only the leader is shut down": {"cp-a": three([(59, STOPS)])["cp-a"], "cp-b": loses("b")},
     "a return after a removal": three(
         [(40, "removed member c from cluster c1")], [], [*start(46, "c", 2), *follows(48, "c", "a", 2), *loses("c")]

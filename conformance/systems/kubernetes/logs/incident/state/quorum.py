@@ -81,7 +81,7 @@ def find_unfinished_election(store: Store, writes: list[float], end: float) -> P
 
 
 def _stays_removed(store: Store, member: Member) -> bool:
-    """Whether a member has learnt of no leader since its removal. A restore can bring it back under its old id."""
+    """Whether a member has learnt of no leader since its first removal. A restore can bring it back under its old id."""
     removals = [line for peer in store.members for line in peer.select(Kind.REMOVES)]
     times = [min((line.time for line in removals if line.other == id_), default=inf) for id_ in member.ids]
     noticed = max(times, default=inf) + NOTICE_S  # Until it has noticed its removal, it may still follow an election.

@@ -104,12 +104,14 @@ def find_last_loss(views: Sequence[View]) -> View | None:
 
     A restart is no recovery, so that view lasts through later stops and starts.
     """
-    # A member that is on its way out loses its leader by design, however long it takes to exit.
-    exiting = [view for before, view in pairwise(views) if before.period.value in _EXITED and not view.is_start]
-    if views[-1].period.value != Status.LEADERLESS or not views[-1].period.is_open:
+    # A member that is on its way out loses its leader by design. Much later, it may be a new process whose start the log lacks.
+    exiting = [
+        view
+        for before, view in pairwise(views)
+        if before.period.value in _EXITED and not view.is_start and view.period.start - before.period.start <= QUIET_S
+    ]
+    if views[-1].period.value != Status.LEADERLESS or not views[-1].period.is_open or views[-1] in exiting:
         return None
-    if views[-1] in exiting and views[-1].period.start - views[-2].period.start <= QUIET_S:
-        return None  # After a longer silence, it may be a new process whose start the log lacks.
     since_leader = [*takewhile(lambda view: view.period.value in (Status.LEADERLESS, Status.STOPPED), reversed(views))]
     if any(view.is_failure for view in since_leader):
         return None
