@@ -1,7 +1,8 @@
 """The one place where verdicts are derived, for every command.
 
 An engine keeps an Account of what it has checked, found and missed, and `decide` turns that into the verdict of each property and
-of the whole. So no engine can forget that a limit is no pass, or that `holds` needs a comparison that could have failed.
+of the whole. So no engine can forget that a limit is no pass, that `holds` needs a comparison that could have failed, or that
+it needs work on everything that the user has named.
 tests/test_verdict_rule.py forbids all other code to produce a verdict, except `invalid`.
 """
 
@@ -10,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
@@ -28,6 +30,10 @@ class Account:
     """The properties that lie outside the claim for this input, each with the reason. They never hold, and fail nothing."""
     unfollowed: list[str] = field(default_factory=list)
     """Those in `outside` because of a step that could not be followed. They do not hold for a set of runs with this one."""
+    demands: list[Demand] = field(default_factory=list)
+    """What the user has named for this input."""
+    used: set[Demand] = field(default_factory=set)
+    """The demands that some work has checked or used. They may belong to several inputs, and then need not be in `demands`."""
 
     def extend(self, other: Account) -> None:
         """Add the account of further work on the same input."""
@@ -36,6 +42,8 @@ class Account:
         self.gaps += other.gaps
         self.outside |= other.outside
         self.unfollowed += other.unfollowed
+        self.demands += other.demands
+        self.used |= other.used
 
 
 class Decision(NamedTuple):
@@ -46,6 +54,8 @@ class Decision(NamedTuple):
     not_judged: dict[str, str]
     violations: list[AnyFinding]
     gaps: tuple[Gap, ...]
+    unmet: tuple[Demand, ...]
+    used: frozenset[Demand]
 
     def explain(self) -> str:
         """Return why the input does not hold, or "" if it does."""
@@ -70,7 +80,7 @@ class Decision(NamedTuple):
             message = self.explain()
         if details is None:
             details = Details()
-        return Result(subject, kind, self.verdict, violated, message, seconds, details, self.gaps)
+        return Result(subject, kind, self.verdict, violated, message, seconds, details, self.gaps, None, self.unmet, self.used)
 
 
 def decide(account: Account) -> Decision:
@@ -99,7 +109,12 @@ def decide(account: Account) -> Decision:
         properties[finding.property] = Verdict.VIOLATED
         reasons.pop(finding.property, None)
 
+    # Work that has stopped early may not have come to a demand. So a demand is named only if nothing else prevents a pass.
+    unmet = tuple(demand for demand in dict.fromkeys(account.demands) if demand not in account.used)
     gaps = tuple(account.gaps)
+    if not violations and not gaps:
+        gaps = tuple(demand.make_gap() for demand in unmet)
+
     if violations:
         verdict = Verdict.VIOLATED
     elif gaps:
@@ -110,7 +125,7 @@ def decide(account: Account) -> Decision:
         verdict = Verdict.UNKNOWN
         lacking = "; ".join(dict.fromkeys(reasons.values())) or "there is nothing that a property is about"
         gaps = (Gap(GapKind.UNCHECKED, shortened(f"no property was checked: {lacking}")),)
-    return Decision(verdict, properties, reasons, violations, gaps)
+    return Decision(verdict, properties, reasons, violations, gaps, unmet, frozenset(account.used))
 
 
 def report_gap(subject: str, kind: str, gap: Gap, details: Details | None = None, *, seconds: float = 0.0) -> Result:

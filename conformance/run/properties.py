@@ -51,7 +51,7 @@ def restore_account(result: Result) -> Account:
     """Return an account from which the verdicts of a result's properties follow, so that more can be added to it."""
     checked = list_checked(result)
     findings: list[AnyFinding] = [Finding(name, result.message) for name in checked if checked[name] is Verdict.VIOLATED]
-    return Account([*checked], findings, [*result.gaps], list_unchecked(result))
+    return Account([*checked], findings, [*result.gaps], list_unchecked(result), demands=[*result.unmet], used={*result.used})
 
 
 def format_property_counts(result: Result, *, has_zero: bool = True) -> str:

@@ -17,6 +17,7 @@ from typing import NamedTuple, Self, TypeVar
 import msgspec
 from msgspec import UNSET, Struct, StructMeta, UnsetType, structs
 
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.features import AcceptedDifferences
 from kubeproof.conformance.run.gaps import Gap
 
@@ -108,6 +109,10 @@ class Result:
     """What is missing of the work. `--json` has the reasons in the message and in `not_judged`."""
     input_error: InputError | None = None
     """What the message of an `invalid` result is made of."""
+    unmet: tuple[Demand, ...] = ()
+    """What the user has named, and no work has used. It still prevents a pass after a violation or a gap is accepted."""
+    used: frozenset[Demand] = frozenset()
+    """The demands that its work has checked or used."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.details, Details):

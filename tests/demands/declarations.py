@@ -1,0 +1,56 @@
+"""Lists all options and keys of the commands with a verdict, from the declarations that the commands themselves read."""
+
+import click
+from msgspec import inspect
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.commands.options import Options
+from kubeproof.conformance.commands.verify.project import Project
+from kubeproof.conformance.failover.inputs.description import Description
+
+COMMANDS = {**cli.commands, **{f"conform {name}": command for name, command in cli.commands["conform"].commands.items()}}
+FILES = {"kubeproof.toml": Project, "description": Description}
+"""The files whose keys are options, too."""
+
+
+def list_options():
+    """Yield names such as `check --always` and `check files`. `report` has the options of `check`."""
+    for name, command in COMMANDS.items():
+        if name != "report" and any("--junit" in parameter.opts for parameter in command.params):
+            yield from (f"{name} {parameter.opts[0]}" for parameter in command.params)
+
+
+def list_flags_by_field():
+    """Return the fields for which some command has an option, in the singular and in the plural."""
+    parameters = [parameter for command in COMMANDS.values() for parameter in command.params]
+    flags = [parameter.opts[0] for parameter in parameters if isinstance(parameter, click.Option)]
+    return {*[parameter.name for parameter in parameters], *[flag.removeprefix("--").replace("-", "_") for flag in flags]}
+
+
+def list_keys(type_, path, listed):
+    """Yield the path of each key within a type. A table that several keys take is listed once, and a key with a flag as that."""
+    match type_:
+        case inspect.StructType() if type_.cls not in listed:
+            listed.add(type_.cls)
+            flags = list_flags_by_field() if issubclass(type_.cls, Options | ManifestsOptions) else ()
+            for field in type_.fields:
+                if field.name not in flags:
+                    inner = (*path, field.encode_name)
+                    yield inner
+                    yield from list_keys(field.type, inner, listed)
+        case inspect.CollectionType():
+            yield from list_keys(type_.item_type, path, listed)
+        case inspect.DictType():
+            yield from list_keys(type_.value_type, path, listed)
+        case inspect.UnionType():
+            for alternative in type_.types:
+                yield from list_keys(alternative, path, listed)
+
+
+def list_declared():
+    """Return all options, and keys such as `kubeproof.toml accept.event`."""
+    declared = [*list_options()]
+    for file, type_ in FILES.items():
+        declared += [f"{file} {'.'.join(path)}" for path in list_keys(inspect.type_info(type_), (), set())]
+    return declared
