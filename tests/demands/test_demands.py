@@ -1,4 +1,4 @@
-"""What a user names can change the result, or the exit code is not 0. This goes through all options and keys that are declared."""
+"""What a user names can change the result, or the exit code is not 0. This goes through all declared options and keys."""
 
 import shlex
 import shutil
