@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple, Self
 
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.properties import AS_EXPECTED, list_property_ids, report_unmatched_requirements, require_properties
+from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked, list_property_ids, require_properties
+from kubeproof.conformance.run.unmet import report_unmet
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
@@ -33,16 +36,28 @@ class Requirements(NamedTuple):
         return require_properties(result, [name for name in required if self.is_single or name in known])
 
     def report_unmatched(self, results: Sequence[Result]) -> list[Result]:
-        """Return a result for each property that none of the results has."""
-        if self.is_single:
+        """Return a result for each property that no result has checked, unless a result that fails tells about it."""
+        if not self.properties:
             return []
-        known = {name for result in results for name in list_property_ids(result)}
+        failed = [result for result in results if not present(result).has_passed]
+        if self.is_single and failed:
+            return []
+        known = dict.fromkeys(name for result in results for name in list_property_ids(result))
+        # A result can also pass with an expected violation, and `apply` does not change such a result.
+        settled = {name for result in results for name in list_checked(result)}
+        settled |= {name for result in failed for name in list_property_ids(result)}
         required = [translate_id(name, known) for name in self.properties if name not in self.skipped]
-        return [*report_unmatched_requirements(required, results)]
+        return report_unmet([_demand_property(name, known) for name in required if name not in settled], results)
+
+
+def _demand_property(name: str, known: Collection[str]) -> Demand:
+    if name in known:
+        return Demand(DemandKind.PROPERTY, name, f"{name} is required, but was not checked for any input")
+    return Demand(DemandKind.PROPERTY, name, f"no input has the required property {name}{suggest_similar(name, known)}")
 
 
 class RequirementPresenter(Presenter[Details]):
-    """A required property that no input has. Its subject is that name, and no file to cite."""
+    """A demand that no input has used. Its subject is that name, and no file to cite."""
 
     @classmethod
     def diagnose_together(cls, presenters: Sequence[Self], *, is_named: bool) -> Diagnosis:  # noqa: ARG003

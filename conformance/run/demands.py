@@ -43,5 +43,7 @@ class Demand:
         problem = self.problem or f"the {self.kind} {self.name} has applied to nothing"
         fix = self.fix or "correct it, or remove it"
         cited = (self.place.file, self.place.line) if self.place else None
-        doubt = Doubt(problem, fixes=(fix,), place=self.place)
-        return Gap(GapKind.UNCHECKED, f"{problem}; {fix}", (), cited, doubts=(doubt,))
+        reason = f"{problem}; {fix}"
+        if problem.endswith("?"):  # It suggests a similar name.
+            reason = f"{problem} Otherwise, {self.fix}" if self.fix else problem
+        return Gap(GapKind.UNCHECKED, reason, (), cited, doubts=(Doubt(problem, fixes=(fix,), place=self.place),))

@@ -1,18 +1,19 @@
 """Reads which properties a result has checked, and applies `--require` to it.
 
 The details of a result have `properties`, the verdict of each property that the engine has worked on, and `not_judged`, what is
-lacking for each of the others. A required property that was not checked is one more gap.
+lacking for each of the others. A required property is one more demand.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 from msgspec import UNSET
 
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -74,9 +75,7 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
         return result
     account = restore_account(result)
     account.outside |= missing
-    for name, why in missing.items():
-        message = f"{name} is required, but was not checked: {why}" if name in lacking else _explain_unknown_name(name, result)
-        account.gaps.append(Gap(GapKind.UNCHECKED, message, ()))
+    account.demands += [_demand_property(name, result) for name in missing]
     decision = decide(account)
     parts = [decision.explain()]
     if result.message and result.message not in missing.values():
@@ -84,23 +83,16 @@ def require_properties(result: Result, names: Iterable[str]) -> Result:
     return decision.make_result(result.subject, result.kind, result.details, message="; ".join(parts), seconds=result.seconds)
 
 
-def _explain_unknown_name(name: str, result: Result) -> str:
+def _demand_property(name: str, result: Result) -> Demand:
+    if why := list_unchecked(result).get(name):
+        problem = f"{name} is required, but was not checked: {why}"
+        return Demand(DemandKind.PROPERTY, name, problem, "give the check what it lacks, or do not require the property")
     known = list_property_ids(result)
-    hint = suggest_similar(name, known) or f"; require one of {', '.join(known)}"
-    return f"the required property {name!r} does not exist in this check{hint if known else ''}"
+    hint = suggest_similar(name, known)
+    fix = f"require one of {', '.join(known)}" if known and not hint else ""
+    return Demand(DemandKind.PROPERTY, name, f"the required property {name!r} does not exist in this check{hint}", fix)
 
 
 def list_property_ids(result: Result) -> list[str]:
     """Return all properties of a result's subject, checked or not."""
     return [*list_checked(result), *list_unchecked(result)]
-
-
-def report_unmatched_requirements(names: Iterable[str], results: Sequence[Result]) -> list[Result]:
-    """Return an `unknown` result for each required property that no subject has, so that a misspelt name never passes."""
-    known = dict.fromkeys(name for result in results for name in list_property_ids(result))
-    unmatched = []
-    for name in dict.fromkeys(names):
-        if name not in known:
-            gap = Gap(GapKind.UNCHECKED, f"no input has the required property {name}{suggest_similar(name, known)}", (name,))
-            unmatched.append(decide(Account(gaps=[gap])).make_result(name, "requirement"))
-    return unmatched

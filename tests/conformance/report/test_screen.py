@@ -135,7 +135,7 @@ def test_several_inputs_are_told_apart():
 def test_a_required_name_is_not_cited_as_a_file(capsys):
     report = Report(as_json=False, required=Requirements(["kept"]))
     assert report.end(report.take(Result(name, "check", Verdict.HOLDS)) for name in "ab") == 2
-    assert capsys.readouterr().out.startswith("UNKNOWN  no input has the required property kept\n\n")
+    assert capsys.readouterr().out.startswith("UNKNOWN  no input has the required property kept; correct it, or remove it\n\n")
 
 
 def test_an_input_without_a_sentence_is_named_once():

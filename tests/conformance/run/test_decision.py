@@ -5,9 +5,11 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.findings import Excuse, Finding, Releases, accept, apply_excuses
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.properties import restore_account
+from kubeproof.conformance.run.unmet import add_demands, report_unmet
 from kubeproof.conformance.run.verdict import Verdict
 
 pytestmark = pytest.mark.fast
@@ -82,3 +84,31 @@ def test_further_work_undoes_no_finding_and_no_gap(account, further):
 )
 def test_an_excuse_needs_its_property_release_and_object(finding, version, lost, fits):
     assert (apply_excuses(finding, [HAZARD], version, lost).excuse is HAZARD) == fits
+
+
+LIMIT = Demand(DemandKind.LIMIT, "api-writes", "no failure was compared with api-writes", "name a failure")
+
+
+def test_a_demand_holds_only_if_some_work_has_used_it():
+    assert decide(Account(["a"], demands=[LIMIT], used={Demand(DemandKind.LIMIT, "api-writes")})).verdict == "holds"
+    decision = decide(Account(["a"], demands=[LIMIT], used={Demand(DemandKind.FILE, "api-writes")}))
+    assert (decision.verdict, decision.properties) == ("unknown", {"a": "holds"})
+    assert decision.explain() == "no failure was compared with api-writes; name a failure"
+
+
+@settings(derandomize=True, max_examples=60)
+@given(accounts)
+def test_no_acceptance_covers_an_unused_demand(account):
+    account.demands.append(LIMIT)
+    restored = restore_account(decide(account).make_result("input", "check"))
+    restored.findings = [accept(finding, "known") for finding in restored.findings]
+    restored.gaps = []
+    assert decide(restored).explain().startswith(LIMIT.problem)
+
+
+def test_a_demand_for_several_inputs_needs_only_one_that_uses_it():
+    idle = decide(Account(["a"])).make_result("first", "check")
+    using = decide(Account(["a"], used={LIMIT})).make_result("second", "check")
+    assert report_unmet([LIMIT], [idle, using]) == []
+    assert [(result.subject, result.verdict) for result in report_unmet([LIMIT, LIMIT], [idle])] == [("api-writes", "unknown")]
+    assert [add_demands(result, [LIMIT]).verdict for result in (idle, using)] == ["unknown", "holds"]
