@@ -3,7 +3,7 @@ description: Model check the manifests, operators and traces that the repository
 
 inputs:
   working-directory:
-    description: The folder with kubeproof.toml or pyproject.toml. Paths in `arguments` and `packages` start there.
+    description: The folder with kubeproof.toml or pyproject.toml, or one below it. Paths in `arguments` and `packages` start there.
     default: .
   base:
     description: >-

@@ -14,7 +14,7 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import release_option
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.releases import choose_release
 

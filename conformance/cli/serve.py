@@ -31,7 +31,7 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import make_list_option, release_option
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.screen import format_screen

@@ -1,7 +1,7 @@
 """Reads the configuration of a user's repository: kubeproof.toml, or `[tool.kubeproof]` in its pyproject.toml.
 
 It lists what `kubeproof verify` checks, and has invariants and defaults for other commands. verify/project.py declares its keys.
-This module finds and validates it, with the line of each error, and expands its patterns of files.
+configured_folder.py finds it. This module validates it, with the line of each error, and expands its patterns of files.
 """
 
 from __future__ import annotations
@@ -24,12 +24,14 @@ if TYPE_CHECKING:
     from kubeproof.conformance.commands.verify.project import Project
 
 HERE = Path()
-"""The paths and commands of a configuration are relative to its folder, so that must be the current one."""
+"""The paths and commands of a configuration are relative to its folder, so `verify` makes that the current one."""
 FILE = "pyproject.toml"
 OWN_FILE = "kubeproof.toml"
 """For repositories without a pyproject.toml. It has the keys of the table, without its heading."""
 TABLE = "[tool.kubeproof]"
 BYTES_MAX = 1 << 20
+DEPTH_MAX = 100
+TOO_DEEP = "not valid TOML: its values are nested too deeply"
 
 
 def read_table(folder: Path) -> Any:
@@ -41,24 +43,29 @@ def read_table(folder: Path) -> Any:
     return tools if own is None else _get_tool_table(own) or own
 
 
-def read_configured_release() -> str | None:
-    """Return the release at the top of the configuration in the current folder. Raises InvalidInput.
+def read_release(folder: Path) -> str | None:
+    """Return the release at the top of the configuration in a folder. Raises InvalidInput.
 
     For a command that needs nothing else of it, a broken configuration is an error only if it may name a release.
     """
-    if not any(_may_name_release(HERE / name) for name in (OWN_FILE, FILE)):
+    if not any(_may_name_release(folder / name) for name in (OWN_FILE, FILE)):
         return None
-    table = read_table(HERE)
+    table = read_table(folder)
     try:
         return check_release(table.get("release")) if isinstance(table, dict) else None
     except InvalidInput as error:
-        raise locate_error(HERE, reject_key(("release",), error.gist)) from None
+        raise locate_error(folder, reject_key(("release",), error.gist)) from None
 
 
 def _may_name_release(path: Path) -> bool:
-    text = read_small(path, BYTES_MAX) if path.is_file() else b""
-    text = text.replace(b"\0", b"")  # A file in UTF-16 must get its error, too.
+    text = read_start(path) if path.is_file() else b""
     return b"release" in text and (path.name == OWN_FILE or b"kubeproof" in text)
+
+
+def read_start(path: Path) -> bytes:
+    """Return the bytes of a configuration in which to look for a word. A file in UTF-16 has it too, and so gets its error."""
+    with path.open("rb") as file:
+        return file.read(BYTES_MAX).replace(b"\0", b"")
 
 
 def read_project(folder: Path) -> Project | None:
@@ -102,13 +109,23 @@ def name_configuration(folder: Path) -> str:
 
 def _read_toml(path: Path) -> dict[str, Any] | None:
     try:
-        return tomllib.loads(read_source(path)) if path.is_file() else None
+        table = tomllib.loads(read_source(path)) if path.is_file() else None
     except tomllib.TOMLDecodeError as error:
         raise reject_syntax(str(path), read_source(path), error) from None
     except ValueError as error:  # It is no UTF-8, or a number has too many digits.
         raise InvalidInput(str(path), None, f"not valid TOML: {error}") from None
     except RecursionError:
-        raise InvalidInput(str(path), None, "not valid TOML: its values are nested too deeply") from None
+        raise InvalidInput(str(path), None, TOO_DEEP) from None
+    if _is_deeper(table, DEPTH_MAX):  # tomllib reads a dotted key of any length without recursion.
+        raise InvalidInput(str(path), None, TOO_DEEP)
+    return table
+
+
+def _is_deeper(value: Any, levels: int) -> bool:
+    if not isinstance(value, dict | list):
+        return False
+    items = value.values() if isinstance(value, dict) else value
+    return levels == 0 or any(_is_deeper(item, levels - 1) for item in items)
 
 
 def read_source(path: Path) -> str:

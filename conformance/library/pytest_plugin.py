@@ -126,12 +126,13 @@ def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None 
     """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
     from kubeproof.conformance.commands.configuration import read_project
+    from kubeproof.conformance.commands.configured_folder import find_nearest
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.library.outcomes import has_property
     from kubeproof.conformance.run.verdict import InvalidInput
 
     try:
-        project = read_project(test.config.rootpath)
+        project = read_project(find_nearest(test.path.parent) or test.config.rootpath)
         outcome = check(*paths, format_=format_, spec=spec and _locate_specification(test, spec), merge=len(paths) > 1)
     except InvalidInput as error:
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.commands.verify.job import Verification, check_shipped, choose_project
+from kubeproof.conformance.commands.verify.choice import choose_project
+from kubeproof.conformance.commands.verify.job import Verification, check_shipped
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution
 from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_ci_outcome
@@ -25,8 +26,9 @@ def verify(
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Outcomes[Outcome]:
-    """Check all that the configuration in the current folder names, or only the manifests in `files`. The time limit is for all.
+    """Check all that the configuration names, or only the manifests in `files`. The time limit is for all.
 
+    The configuration is the nearest one above the files or the current folder. Its folder is the current one meanwhile.
     With `base`, a commit, only what is new in manifests fails. Raises InvalidInput if there is no valid configuration.
     With `shipped`, what ships with kubeproof is checked instead, or with `quick` the main job. `part` limits that to one
     part of the control plane, such as "scheduler".
@@ -34,14 +36,14 @@ def verify(
     chosen = check_release(release)
     options = VerifyOptions(quick, shipped, not shipped, base, chosen, keep_steps, time_limit_s, memory_limit_mb, part)
     options.files = list_names(files)
-    project = choose_project(options)
-    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as execution:
+    with open_execution(time_limit_s, memory_limit_mb, jobs, ray, out) as opened:
+        project, execution = choose_project(options, opened)
         if project is None:
             groups = check_shipped(options, execution)
             return Outcomes(make_ci_outcome(Outcome, present(result)) for _, results in groups for result in results)
         verification = Verification(project, options, execution)
         required = verification.make_requirements()
         presenters = [job.present(required.apply(job.run(verification.limits()))) for job in verification.generate_jobs()]
-    presenters += map(present, required.report_unmatched([presenter.result for presenter in presenters]))
-    verification.end(exit_code(presenter.ci_verdict for presenter in presenters))
-    return Outcomes(make_ci_outcome(Outcome, presenter) for presenter in presenters)
+        presenters += map(present, required.report_unmatched([presenter.result for presenter in presenters]))
+        verification.end(exit_code(presenter.ci_verdict for presenter in presenters))
+        return Outcomes(make_ci_outcome(Outcome, presenter) for presenter in presenters)

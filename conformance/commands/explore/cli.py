@@ -28,11 +28,11 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report, print_note
 from kubeproof.conformance.cli.scenario_help import ExploringCommand, print_scenarios
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.explore.inputs import FAILOVER, allow_all_faults, load_input, split_arguments
 from kubeproof.conformance.commands.explore.job import add_default_release, collect_inputs, make_jobs, resolve_options
-from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
+from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.options import list_assignments, split_settings
 
 if TYPE_CHECKING:
@@ -82,9 +82,7 @@ if TYPE_CHECKING:
 @click.option(
     "--walks", type=click.IntRange(min=1), metavar="N", help="Take N random walks instead, for systems that are too large."
 )
-@click.option(
-    "--seed", type=click.IntRange(min=0), default=DEFAULTS.seed, help="Seed of the random walks, or of the schedule of a sweep."
-)
+@click.option("--seed", type=click.IntRange(min=0), help="Seed of the random walks, or of the schedule of a sweep.")
 @interactive_option
 @out_option
 @cluster_option
@@ -140,7 +138,7 @@ def run_exploration(options: ExploreOptions, execution: Execution, report: Repor
     options = resolve_options(options, execution)
     if is_interactive:
         return _serve(options, execution)
-    return report.run_all(*make_jobs(options, execution, read_configured_release))
+    return report.run_all(*make_jobs(options, execution, lambda: read_configured_release(options.files)))
 
 
 def _serve(options: ExploreOptions, execution: Execution) -> int:

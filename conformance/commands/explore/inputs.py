@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.catalogue import SWEEP
-from kubeproof.conformance.commands.configuration import HERE
+from kubeproof.conformance.commands.configured_folder import find_folder
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.options import require_distinct_settings
 from kubeproof.conformance.run.limits import Limits
@@ -71,6 +71,7 @@ def explore_input(
     name: str, settings: Sequence[str], inputs: UserInputs, limits: Limits, how: How, seed: int | None = None
 ) -> Result:
     """Explore the scenario of this name. A `seed` chooses the schedule of a sweep. Raises InvalidInput."""
+    from kubeproof.conformance.scenarios.demands import list_scenario_demands
     from kubeproof.conformance.scenarios.explore import explore
     from kubeproof.conformance.scenarios.scenario import list_stated, load
 
@@ -87,6 +88,8 @@ def explore_input(
         from kubeproof.conformance.failover.search.result import explore_files
 
         return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
+    if scenario.system not in (FAILOVER, SWEEP):  # These account for their settings themselves.
+        how = replace(how, demands=(*list_scenario_demands(name, scenario, settings, how.refines, has_other_node=bool(how.node)),))
     result = explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
     return confirm_pass(result, name, scenario, settings, limits, how)
 
@@ -150,7 +153,7 @@ def has_files(name: str) -> bool:
 def _read_expectations(inputs: UserInputs) -> Expectations:
     from kubeproof.conformance.failover.search.result import Expectations
 
-    return Expectations(_read_invariants(inputs), *read_expectations(HERE))
+    return Expectations(_read_invariants(inputs), *read_expectations(find_folder(inputs.files)))
 
 
 def _read_invariants(inputs: UserInputs) -> Sequence[Invariant]:

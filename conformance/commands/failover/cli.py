@@ -29,7 +29,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import show_preview
 from kubeproof.conformance.cli.scenario_help import ExploringCommand
 from kubeproof.conformance.cli.timers import make_timer_options
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover.job import (
     add_default_release,
@@ -192,7 +192,7 @@ def _print_outages(options: FailoverOptions, execution: Execution, report: Repor
         previews.enter_context(show_preview("The longest possible outages; typical times follow.", tabulate_outages(rows)))
 
     def check(paths: Sequence[str], limits: Limits) -> list[Result]:
-        own = add_default_release(options, options.release or read_configured_release(), paths, limits)
+        own = add_default_release(options, options.release or read_configured_release(paths), paths, limits)
         with previews:
             return tabulate_or_search(own, execution, paths, limits, show_bounds if shows_bounds else None)
 
@@ -203,7 +203,8 @@ def _print_outages(options: FailoverOptions, execution: Execution, report: Repor
 def _describe(options: FailoverOptions, report: Report) -> int:
     if report.as_json or report.files:
         raise click.UsageError("--describe prints YAML and checks nothing: omit --json, --junit, --sarif and --report")
-    options = add_default_release(options, options.release or read_configured_release(), options.files, report.make_limits())
+    release = options.release or read_configured_release(options.files)
+    options = add_default_release(options, release, options.files, report.make_limits())
     try:
         click.echo("\n".join(describe_cluster(options, report.make_limits())))
     except LimitReached as limit:

@@ -15,7 +15,8 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, fill_options, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.configuration import HERE, read_project
+from kubeproof.conformance.commands.configuration import read_project
+from kubeproof.conformance.commands.configured_folder import find_folder
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.manifests.job import check_manifests, collect_results, generate_event_jobs
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
@@ -121,8 +122,9 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
     execution = report.make_execution(jobs, cluster, out)
 
     def explore_events(limits: Limits) -> list[Result]:
-        invariants, accepted = read_expectations(HERE)
-        if project := read_project(HERE):
+        folder = find_folder(options.files)
+        invariants, accepted = read_expectations(folder)
+        if project := read_project(folder):
             options.kinds = project.kinds
             options.release = options.release or project.release
         return check_manifests(options, execution, invariants, accepted, limits, shares_accepted=True)

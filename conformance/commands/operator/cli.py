@@ -28,6 +28,7 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configuration import HERE, read_project
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.operator.job import make_jobs
 from kubeproof.conformance.commands.operator.options import OperatorOptions
@@ -126,7 +127,7 @@ def operator(groups: tuple[str, ...], execution: Execution, report: Report, **va
         if click.get_current_context().params["faults"] == 1:
             given |= {"pairs": False, "faults": 1}
         options = structs.replace(_find_entry(options.plan, project.operators if project else ()), **given)
-    return report.run_all(*make_jobs(options, execution, project.release if project else None))
+    return report.run_all(*make_jobs(options, execution, project.release if project else read_configured_release([options.plan])))
 
 
 def _find_entry(plan: str, entries: Sequence[OperatorOptions]) -> OperatorOptions:

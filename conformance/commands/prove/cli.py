@@ -23,7 +23,7 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report, print_note
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.prove.job import prove_specifications
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
@@ -74,7 +74,7 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
       kubeproof prove --mutants
     """
     options = fill_options(ProveOptions, values)
-    options.release = options.release or read_configured_release()
+    options.release = options.release or read_configured_release(options.specs)
     if list_:
         from kubeproof.conformance.proofs.releases import read_releases
 

@@ -12,7 +12,7 @@ import click
 from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import add_common_options, fill_options, release_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.schedule.job import make_jobs
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 
@@ -56,5 +56,5 @@ def schedule(more: tuple[str, ...], report: Report, **values: Any) -> int:
     """
     options = fill_options(ScheduleOptions, values)
     options.cluster += more
-    options.release = options.release or read_configured_release()
+    options.release = options.release or read_configured_release(options.cluster)
     return report.run_all(*make_jobs(options, report.make_execution()))

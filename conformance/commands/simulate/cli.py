@@ -24,7 +24,7 @@ from kubeproof.conformance.cli.options import (
     make_release_option,
 )
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.commands.configuration import read_configured_release
+from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.simulate.job import make_jobs
 from kubeproof.conformance.commands.simulate.options import DEFAULTS, SimulateOptions
 from kubeproof.conformance.run.output_kinds import SIMULATION

@@ -1,12 +1,11 @@
 """`kubeproof verify`: the one command for CI. It checks some manifests, or all that a repository's configuration names.
 
-job.py makes the jobs. Without a configuration, it checks kubeproof's own proofs, scenarios and traces instead (shipped.py),
-and overview.py sums them up.
+choice.py finds the configuration, and job.py makes the jobs. With `--shipped`, it checks kubeproof's own proofs, scenarios and
+traces instead (shipped.py), and overview.py sums them up.
 """
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
@@ -26,7 +25,6 @@ from kubeproof.conformance.cli.options import (
     release_option,
 )
 from kubeproof.conformance.cli.output import Diagnose, Report, print_note
-from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.parts import PART_IDS, PARTS, Part, select_parts
@@ -43,20 +41,13 @@ from kubeproof.conformance.run.verdict import Result
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
 
-UNCONFIGURED = (
-    "found no configuration, so this checks kubeproof itself, not your repository; to check your manifests instead, "
-    "run `kubeproof verify .`, or write a configuration with `kubeproof init`"
-)
-
 
 @click.command(cls=Command, manual="ci.md")
 @click.argument("files", metavar="[FILE]...", nargs=-1)
-@click.option(
-    "--quick", is_flag=True, help="Of kubeproof's own checks, run only the proofs, the cheap checks and the main searches."
-)
-@click.option("--shipped", is_flag=True, help="Check kubeproof itself, even if there is a configuration.")
+@click.option("--quick", is_flag=True, help="With --shipped: run only the proofs, the cheap checks and the main searches.")
+@click.option("--shipped", is_flag=True, help="Check kubeproof's own proofs, models and traces, instead of your files.")
 @click.option("--part", metavar="PART", help=f"With --shipped: check only this part, one of {', '.join(PART_IDS)}.")
-@click.option("--no-shipped", is_flag=True, help="Fail if there is no configuration, instead of checking kubeproof itself.")
+@click.option("--no-shipped", is_flag=True, help="Fail if there is no configuration, even with --base.")
 @click.option(
     "--base",
     metavar="REF",
@@ -101,8 +92,8 @@ def verify(
     the command line, use `kubeproof manifests`.
 
     Without FILE, it runs every check in kubeproof.toml, or in the table [tool.kubeproof] of pyproject.toml. `kubeproof init`
-    writes that configuration. If there is none, it checks kubeproof's own proofs, models and traces instead. The time limit
-    is for all checks together.
+    writes that configuration. It is looked for in the named or the current folder, and from there up to the top of the
+    repository. The time limit is for all checks together.
 
     It does not read the --leader-elect flags of your controllers. To learn whether their timers allow two leaders, give
     them to `kubeproof failover --lease DURATION --renew DURATION --retry DURATION`.
@@ -116,7 +107,8 @@ def verify(
       kubeproof verify --base origin/main
       kubeproof verify --shipped --quick
     """
-    from kubeproof.conformance.commands.verify.job import Verification, check_shipped, choose_project
+    from kubeproof.conformance.commands.verify.choice import choose_project
+    from kubeproof.conformance.commands.verify.job import Verification, check_shipped
 
     values["tests_edits"] = bool(diff)
     options = fill_options(VerifyOptions, values | {"time_limit": report.time_limit, "memory_limit": report.memory_limit})
@@ -124,17 +116,18 @@ def verify(
     if diff:
         diff_file = click.get_current_context().with_resource(write_atomically(diff, "--diff"))
         report = replace(report, files=(*report.files, (_write_diff, diff_file)))
-    execution = report.make_execution(jobs, cluster, out)
-    project = choose_project(options)
+    origin = Path.cwd()
+    outputs = list_outputs(click.get_current_context())
+    project, execution = choose_project(options, report.make_execution(jobs, cluster, out))
+    if Path.cwd() != origin:
+        outputs = [output._replace(path=str(origin / output.path)) for output in outputs]
     if project is None:
-        if not options.shipped:
-            print_text([UNCONFIGURED], sys.stderr if report.as_json else sys.stdout)
         skipped: list[str] = []
         if not report.as_json:  # The text has these remarks in its scope.
             execution = execution._replace(tell=skipped.append)
         groups = check_shipped(options, execution)
-        return print_groups(groups, report, file, skipped, is_requested=options.shipped, parts=select_parts(options.part))
-    verification = Verification(project, options, execution, list_outputs(click.get_current_context()))
+        return print_groups(groups, report, file, skipped, parts=select_parts(options.part))
+    verification = Verification(project, options, execution, outputs)
     report = replace(report, time_limit=verification.time_limit, memory_limit=verification.memory_limit)
     # Requirements are applied when a result is taken, so also to one that an interrupted run has left.
     report = replace(report, required=verification.make_requirements(report.required.properties))
@@ -149,14 +142,13 @@ def print_groups(
     summary: BinaryIO | None = None,
     skipped: Sequence[str] = (),
     *,
-    is_requested: bool = True,
     parts: Sequence[Part] = PARTS,
 ) -> int:
     """Wait for each group of what ships, print their overview, and return the exit code."""
     from kubeproof.conformance.commands.verify.advice import present_shipped
     from kubeproof.conformance.commands.verify.overview import Overview
 
-    overview = Overview(None if report.as_json else print_note, is_requested, skipped, parts)
+    overview = Overview(None if report.as_json else print_note, skipped, parts)
     take = partial(report.take, present=present_shipped)
     taken = (presenter for name, results in groups for presenter in overview.follow_group(name, map(take, results)))
     return _end(report, taken, overview.diagnose, summary)

@@ -12,21 +12,15 @@ from pathlib import Path
 
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.configuration import (
-    FILE,
     HERE,
-    OWN_FILE,
-    TABLE,
-    expand_patterns,
     locate_error,
     name_configuration,
-    read_project,
 )
 from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.job import generate_event_jobs
-from kubeproof.conformance.commands.manifests.options import ManifestsOptions
-from kubeproof.conformance.commands.options import InvalidOptions, reject_option
+from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs
@@ -34,7 +28,7 @@ from kubeproof.conformance.commands.verify.manifests import check_entries, list_
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.outputs import require_safe_outputs
 from kubeproof.conformance.commands.verify.parts import select_parts
-from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
+from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result, point_at_key
 from kubeproof.conformance.commands.verify.turns import Turns
 from kubeproof.conformance.run.configuration import reject_key
@@ -45,36 +39,6 @@ from kubeproof.conformance.run.verdict import EXIT_CODES, InputError, InvalidInp
 
 PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 """With a ray cluster, each job of these entries runs on one worker."""
-
-
-def choose_project(options: VerifyOptions) -> Project | None:
-    """Return the configuration to check, or None for what ships. Raises InvalidInput."""
-    options.require_valid()
-    project = None if options.shipped else read_project(HERE)
-    if options.files and not (project and [*map(Path, options.files)] == [HERE]):
-        return _select_manifests(project or Project(), options.files)
-    if project is not None:
-        return project
-    if options.no_shipped:
-        problem = f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`"
-        raise InvalidInput("configuration", None, problem)
-    if options.base:
-        return Project(manifests=["."])
-    if options.release:
-        advice = "--shipped uses none, so omit one of the two options" if options.shipped else "run `kubeproof init` first"
-        raise reject_option("--release", f"--release needs a configuration: {advice}")
-    return None
-
-
-def _select_manifests(project: Project, files: Sequence[str]) -> Project:
-    """Return a configuration that checks only these manifests. If it has entries for just them, their settings apply."""
-
-    def names_them(entry: str | ManifestsOptions) -> bool:
-        patterns = [entry] if isinstance(entry, str) else entry.files
-        return {*map(Path, expand_patterns(patterns, HERE))} == {*map(Path, files)}
-
-    shared = {key: getattr(project, key) for key in SHARED_KEYS}
-    return Project(manifests=[*filter(names_them, project.manifests)] or [ManifestsOptions(files=[*files])], **shared)
 
 
 def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tuple[str, Iterable[Result]]]:

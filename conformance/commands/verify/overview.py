@@ -38,8 +38,6 @@ class Overview:
 
     tell: Callable[[str], None] | None
     """It reports each finished group to a log, which has no progress line."""
-    is_requested: bool = True
-    """Otherwise the configuration is missing, and the user may believe that the repository was checked."""
     skipped: Sequence[str] = ()
     """What the run omits."""
     parts: Sequence[Part] = PARTS
@@ -89,8 +87,6 @@ class Overview:
         return merge([_diagnose_failures(failed), overview])
 
     def _count_checks(self, presenters: Sequence[AnyPresenter]) -> str:
-        if not self.is_requested:
-            return "kubeproof itself; your repository was not checked"
         if has_failed(presenters):
             return count_passed(presenters)
         return format_count(len(presenters), "check")

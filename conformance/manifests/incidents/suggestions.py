@@ -370,7 +370,9 @@ class Adviser:
     def _format_document(self, document: Json, comments: Sequence[str] = ()) -> str:
         # Through JSON, shared values become copies, for which YAML needs no anchors.
         masked = self._guesses.mask(json.loads(json.dumps(document)))
-        heading = "".join(f"# {' '.join(comment.split())}\n" for comment in (*comments, *explain_placeholders(masked)))
+        lines = [" ".join(comment.split()) for comment in (*comments, *explain_placeholders(masked))]
+        # YAML allows only printable characters even in a comment, and the name of a file may have any bytes.
+        heading = "".join(f"# {''.join(each if each.isprintable() else '?' for each in line)}\n" for line in lines)
         # The metadata only names the object, so it gets one line.
         return heading + "".join(
             yaml.safe_dump({key: value}, sort_keys=False, default_flow_style=None if key == "metadata" else False)

@@ -44,21 +44,6 @@ def test_a_part_that_checked_nothing_is_no_pass(capsys):
     assert capsys.readouterr().out.startswith("UNKNOWN  ")
 
 
-def test_a_pass_without_a_configuration_is_not_about_the_repository(capsys):
-    assert print_groups([("proofs", [PROVEN])], Report(as_json=False), is_requested=False) == 0
-    assert capsys.readouterr().out.splitlines()[-1].startswith("passed (kubeproof itself; your repository was not checked, ")
-
-
-@pytest.mark.slow
-def test_without_a_configuration_the_first_and_the_last_line_say_what_was_not_checked(tmp_path):
-    done = commands.run(["verify", "--quick", "--time-limit", "0", "--jobs", "1", "--summary", "summary.md"], tmp_path)
-    first, *_, last = done.stdout.splitlines()
-    assert done.returncode == 2
-    assert "not your repository" in first
-    assert "your repository was not checked" in last
-    assert "your repository was not checked" in (tmp_path / "summary.md").read_text()
-
-
 def test_a_search_that_a_limit_has_stopped_is_only_counted(capsys):
     stopped = explore_smallest("register", expire_after(checks=0))
     assert print_groups([("explorations", [stopped])], Report(as_json=False, time_limit=9)) == 2

@@ -103,7 +103,7 @@ def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
 
 @pytest.mark.parametrize(
     ("flags", "advice"),
-    [([], "run `kubeproof init` first"), (["--shipped"], "--shipped uses none, so omit one of the two options")],
+    [([], "run `kubeproof init`"), (["--shipped"], "--shipped uses none, so omit one of the two")],
 )
 def test_a_release_needs_a_configuration(tmp_path, flags, advice):
     done = run(["verify", "--release", "1.34", *flags], tmp_path)
