@@ -11,17 +11,19 @@ import shlex
 from collections.abc import Mapping
 from hashlib import sha256
 from pathlib import Path
+from typing import NamedTuple
 
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Node
 from kubeproof.conformance.nodes.options import validate_node_options
-from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
+from kubeproof.conformance.nodes.programs import PROGRAMS
 from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.nodes.raftos import Raftos
 from kubeproof.conformance.nodes.raftos.release import RELEASE
 from kubeproof.conformance.nodes.reference import Reference, list_reference_options
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 
 REFERENCE = "reference"
 """The name of impl/raft."""
@@ -31,6 +33,13 @@ RAFTOS = f"raftos-{RELEASE.package.version}"
 
 Options = Mapping[str, Option]
 """The configuration of nodes. Missing options have the implementation's defaults."""
+
+
+class Abilities(NamedTuple):
+    """What an implementation says of itself: its options with their defaults, and its events besides the standard ones."""
+
+    options: Options
+    events: tuple[str, ...] = ()
 
 
 def explain_not_installed(name: str) -> str | None:
@@ -51,7 +60,7 @@ def create_node(name: str, members: int, options: Options, own: Options | None =
     if missing := explain_not_installed(name):
         raise InvalidInput("node", None, missing)
     if own:
-        validate_node_options(own, query_node_options(name))
+        validate_node_options(own, query_abilities(name).options)
     options = {**options, **(own or {})}
     if name == REFERENCE:
         return Reference(members, options)
@@ -65,17 +74,17 @@ def create_node(name: str, members: int, options: Options, own: Options | None =
     return _create_pysyncobj(name.removeprefix(PYSYNCOBJ), members, options)
 
 
-def query_node_options(name: str) -> Options:
-    """Return the options that an implementation has, with their defaults."""
+def query_abilities(name: str) -> Abilities:
+    """Ask an implementation what it can do. A program says so itself, so that it is searched alike under any name."""
     node = create_node(name, 1, {})
     if isinstance(node, Child):
         with node:
-            return node.greeting.options
+            return Abilities(node.greeting.options, node.greeting.events)
     if name == REFERENCE:
-        return list_reference_options()
+        return Abilities(list_reference_options(), (TRANSFER, CHANGE, COMPACT))
     if name == RAFTOS:
-        return {}
-    return dict.fromkeys(PYSYNCOBJ_OPTIONS, 0)
+        return Abilities({})
+    return Abilities(dict.fromkeys(PYSYNCOBJ_OPTIONS, 0))
 
 
 def is_program(name: str) -> bool:
@@ -91,11 +100,6 @@ def digest_program(name: str) -> tuple[str, ...]:
         return ()
     named = [Path(word) for word in shlex.split(name)]
     return tuple([sha256(path.read_bytes()).hexdigest() for path in named if path.is_file()])
-
-
-def has_reference_format(name: str) -> bool:
-    """Return whether the implementation has the reference's options and its format of states (nodes/encoding.py)."""
-    return name in (REFERENCE, ETCD.name)
 
 
 VERSIONS = tuple(f"{PYSYNCOBJ}{version}" for version in versions.SHA256)

@@ -22,7 +22,7 @@ ENVIRONMENT_SETTINGS = (
 )
 """Settings that no node depends on."""
 BUDGETS = ("terms", "proposals", "crashes", "heartbeats", "endless_heartbeats", "transfers", "changes", "compactions")
-"""Budgets, which the harness counts. Only a node that is compared with the reference needs them, to offer the same events."""
+"""Budgets, which the harness counts. A node that has one as an option is told it, as it may offer the event only then."""
 REFERENCE_ONLY = ("vote_request_after_write", "comeback", "unaware", "leaving", "opening")
 """Options that only the reference has."""
 
@@ -35,9 +35,11 @@ def collect_all_options(setup: Setup) -> Options:
     return {name: value for name, value in _read_fields(setup).items() if name not in (*ENVIRONMENT_SETTINGS, *REFERENCE_ONLY)}
 
 
-def collect_options_to_explore(setup: Setup) -> Options:
-    """Return all options, with one more term: the node must offer the campaign that the bound cuts off, to have it counted."""
-    return collect_all_options(setup) | {"terms": setup.terms + 1}
+def collect_budgets(setup: Setup, defaults: Mapping[str, Option]) -> Options:
+    """Return the budgets that a node with these options takes."""
+    # The node gets one more term: it must offer the campaign that the bound cuts off, to have it counted.
+    budgets = {name: getattr(setup, name) for name in BUDGETS} | {"terms": setup.terms + 1}
+    return {name: value for name, value in budgets.items() if type(defaults.get(name)) is type(value)}
 
 
 def collect_changed_options(setup: Setup) -> Options:

@@ -20,7 +20,7 @@ from msgspec import UNSET
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.agreement import Agreement, generate_questions
-from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, create_node, query_node_options
+from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, create_node, query_abilities
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.models import raft_nodes
 from kubeproof.conformance.nodes.observable import Pairs
@@ -175,7 +175,7 @@ def _load_setup(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
 
 def make_compared_node(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:
     """Return the process to compare. Raises InvalidInput if the node is not a process, or lacks the reference's options."""
-    child = create_node(node, setup.members, options, own) if options.keys() <= query_node_options(node).keys() else None
+    child = create_node(node, setup.members, options, own) if options.keys() <= query_abilities(node).options.keys() else None
     if not isinstance(child, Child):
         expected = "an implementation that returns its state as the reference does and has its options, such as etcd-raft"
         raise InvalidInput("--node", None, f"expected {expected}, got {node}; --observable compares any other node")

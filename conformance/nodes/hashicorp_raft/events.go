@@ -36,8 +36,8 @@ func (m *member) offered() (events []event) {
 	offer("heartbeat", leads)
 	offer("propose", leads)
 	offer("election_timeout", leads && m.CheckQuorum && !slices.Equal(voters, []int{m.id}))
-	offer("compact", (leads || m.FollowersCompact) && m.machine.applied.Load() > m.disk.snapshots.meta().Index)
-	if leads && m.acceptsChange() {
+	offer("compact", m.Compactions > 0 && (leads || m.FollowersCompact) && m.machine.applied.Load() > m.disk.snapshots.meta().Index)
+	if leads && m.Changes > 0 && m.acceptsChange() {
 		for _, change := range m.changes(voters, m.withSuffrage(raft.Nonvoter)) {
 			events = append(events, event{"change_membership", change})
 		}

@@ -39,6 +39,10 @@ type options struct {
 	FailingRequests  bool   `json:"failing_requests"`
 	VoteNotStored    bool   `json:"vote_not_stored"`
 
+	// A budget above 0 makes the node offer its event; the harness counts how often it happens.
+	Changes     int `json:"changes"`
+	Compactions int `json:"compactions"`
+
 	Learners          int  `json:"learners"`
 	Spares            int  `json:"spares"`
 	Candidates        int  `json:"candidates"`

@@ -10,9 +10,8 @@ from collections.abc import Collection
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import Options, create_node, has_reference_format, is_program
-from kubeproof.conformance.nodes.models import raft_nodes
-from kubeproof.conformance.nodes.options import collect_options_to_explore
+from kubeproof.conformance.nodes.catalogue import Options, create_node, query_abilities
+from kubeproof.conformance.nodes.options import collect_budgets
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 
@@ -45,11 +44,8 @@ def model(
     """
     endless = recovery or not heartbeats
     options = {name: size for name, size in (("command_bytes", command_bytes), ("batch_bytes", batch_bytes)) if size}
-    if has_reference_format(node):  # the reference offers only events that its options allow
-        setup = Setup(
-            members, terms, proposals, restarts, heartbeats, candidates=candidates, messages=messages, endless_heartbeats=endless
-        )
-        options |= collect_options_to_explore(setup)
+    setup = Setup(members, terms, proposals, restarts, heartbeats, endless_heartbeats=endless)
+    options |= collect_budgets(setup, query_abilities(node).options)
     return cluster.model(
         create_node(node, members, options | dict.fromkeys(bugs, True), node_options),
         members,
@@ -66,8 +62,6 @@ def model(
         capacity=capacity,
         messages=messages,
         leaves_out=leaves_out,
-        # This system has no budgets for transfers, changes and compactions. The nodes that ship always offer them.
-        costs=cluster.COSTS if is_program(node) else raft_nodes.COSTS,
         recovery=recovery,
         symmetry=symmetry,
     )

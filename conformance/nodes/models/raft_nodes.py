@@ -7,17 +7,15 @@ the node and budgets of the generic cluster (../cluster.py), and rejects those t
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import wraps
 from typing import ParamSpec
 
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes import cluster
-from kubeproof.conformance.nodes.catalogue import Options, create_node, has_reference_format
-from kubeproof.conformance.nodes.child import Child
+from kubeproof.conformance.nodes.catalogue import Options, create_node, query_abilities
 from kubeproof.conformance.nodes.node import Node
-from kubeproof.conformance.nodes.options import collect_changed_options, collect_options_to_explore, refuse
-from kubeproof.conformance.nodes.programs import PROGRAMS
+from kubeproof.conformance.nodes.options import collect_budgets, collect_changed_options, refuse
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -53,19 +51,20 @@ def build_nodes_model(setup: NodesSetup) -> Model:
 
 def create_node_for_setup(name: str, setup: Setup, bugs: Collection[str], own: Options) -> Node:
     """Create the nodes of an implementation with the settings of a setup, with these bugs, and with their own options."""
-    options = collect_options_to_explore(setup) if has_reference_format(name) else collect_changed_options(setup)
-    node = create_node(name, setup.members, {**options, **dict.fromkeys(bugs, True)}, own)
-    if name in PROGRAMS and isinstance(node, Child):
-        lacking = [budget for event, budget in FURTHER_COSTS.items() if event not in node.greeting.events]
-        refuse(setup, lacking, f"{name} has no such event")
-    return node
+    changed = collect_changed_options(setup)
+    abilities = query_abilities(name)
+    for event, budget in FURTHER_COSTS.items():
+        if event not in abilities.events:
+            refuse(setup, [budget], f"{name} has no such event ({event})")
+    options = {**changed, **collect_budgets(setup, abilities.options), **dict.fromkeys(bugs, True)}
+    return create_node(name, setup.members, options, own)
 
 
 def build_cluster_model(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Model:
     """Build a cluster of these nodes within the bounds of a setup."""
     if setup.asynchronous:
         leaves_out = (*leaves_out, *NEED_SYNCHRONOUS_WRITES)
-    return cluster.model(
+    built = cluster.model(
         node,
         setup.members,
         setup.terms,
@@ -81,6 +80,7 @@ def build_cluster_model(node: Node, setup: Setup, leaves_out: Collection[str] = 
         leaves_out=leaves_out,
         costs=COSTS,
     )
+    return replace(built, set_by={**built.set_by, "restarts": "crashes"})
 
 
 def _make_model_function(setup: Callable[P, NodesSetup]) -> Callable[P, Model]:

@@ -29,7 +29,7 @@ pub fn offered(member: &Member) -> Vec<Value> {
     // The library panics in a campaign before a received snapshot is durable.
     let ticks = raft.raft_log.applied >= disk.compacted() || setup.has("ticks_during_snapshot");
     let is_waiting = !leads && ticks && !is_in_lease(member);
-    let may_compact = leads || setup.has("followers_compact");
+    let may_compact = setup.number("compactions") > 0 && (leads || setup.has("followers_compact"));
     let plain = [
         ("campaign", is_waiting && raft.promotable() && setup.may_campaign(raft.id)),
         ("lease_ends", !leads && is_in_lease(member)),
@@ -46,11 +46,15 @@ pub fn offered(member: &Member) -> Vec<Value> {
         events.push(json!({ "name": name, "argument": argument }));
     };
     if leads {
-        for change in changes(member) {
-            offer("change_membership", change.into());
+        if setup.number("changes") > 0 {
+            for change in changes(member) {
+                offer("change_membership", change.into());
+            }
         }
-        for voter in wire::sorted(&disk.membership.voters) {
-            offer("transfer_leader", voter.into());
+        if setup.number("transfers") > 0 {
+            for voter in wire::sorted(&disk.membership.voters) {
+                offer("transfer_leader", voter.into());
+            }
         }
         for (id, progress) in observation::peers(member) {
             if setup.has("report_snapshots") && progress.state == ProgressState::Snapshot {

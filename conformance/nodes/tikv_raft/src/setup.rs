@@ -5,8 +5,19 @@ use raft::Config;
 use serde_json::{Map, Value};
 
 /// The library's own options, and the settings of the system `raft` under their names there.
-const NUMBERS: [&str; 7] =
-    ["initial_term", "learners", "spares", "candidates", "fragile", "page_bytes", "slow_writes"];
+/// A budget above 0 makes the node offer its event; the harness counts how often it happens.
+const NUMBERS: [&str; 10] = [
+    "initial_term",
+    "learners",
+    "spares",
+    "candidates",
+    "fragile",
+    "page_bytes",
+    "slow_writes",
+    "changes",
+    "compactions",
+    "transfers",
+];
 const SWITCHES: [&str; 23] = [
     "priorities",
     "batch_append",
