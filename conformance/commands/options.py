@@ -9,6 +9,7 @@ from msgspec import Meta, Struct
 
 from kubeproof.conformance.run.verdict import InvalidInput
 
+DEFAULT_SEED = 1
 Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]
 Seconds = Annotated[float, Meta(ge=0)]

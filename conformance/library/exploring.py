@@ -8,7 +8,7 @@ from inspect import signature
 from typing import TYPE_CHECKING, Literal, TypeVar
 
 from kubeproof.conformance.commands.explore.job import make_jobs
-from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
+from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.library.arguments import (
     Names,
     Path,
@@ -71,7 +71,6 @@ def explore(
     def keep(key: str, value: Value) -> Value | None:
         return None if key in of_model else value
 
-    seed = keep("seed", seed)
     options = read_arguments(
         ExploreOptions,
         "explore",
@@ -90,7 +89,7 @@ def explore(
         keep_steps=keep_steps,
         no_suggestions=not suggestions,
         walks=keep("walks", walks),
-        seed=DEFAULTS.seed if seed is None else seed,
+        seed=keep("seed", seed),
     )
     with open_execution(time_limit_s, memory_limit_mb, keep("jobs", jobs), keep("ray", ray), keep("out", out)) as execution:
         return run_as_one(Explored, make_jobs(options, execution), execution)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 
 from kubeproof.conformance.commands.bugs.options import BugOptions
-from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOptions
+from kubeproof.conformance.commands.compare.options import CompareOptions
 from kubeproof.conformance.commands.interaction.options import InteractionOptions
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.library.arguments import Path, Setting, format_path, open_execution
@@ -63,7 +63,7 @@ def compare(
     *,
     observable: bool = False,
     steps: int | None = None,
-    seed: int = DEFAULTS.seed,
+    seed: int | None = None,
     jobs: int | None = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,

@@ -88,6 +88,10 @@ INDUCTION_S = 10.0
 RECHECK_S = 0.6
 NEVER = "(never) "
 """Precedes the name of an action, in the name of the property that it is never taken."""
+NO_MUTANT = (
+    "there is no mutant (a deliberately broken variant of the specification) to check, because none is declared and no action has"
+    " a guard that could be removed: add a guard with `do.require`, or prove it without mutants"
+)
 
 
 class _BudgetSpent(Exception):
@@ -116,9 +120,13 @@ def check_all_mutants(names: Sequence[str], how: ProofOptions, limits: Limits, w
     """Check the mutants of specifications that ship and of those of files, in the order given."""
     for batch in _split_inputs(names, together=not limits.has_time_limit):
         if is_file_name(batch[0]):
-            yield from _check_mutants_of_file(batch[0], how, limits.restart(), wanted)
+            results = iter(_check_mutants_of_file(batch[0], how, limits.restart(), wanted))
         else:
-            yield from check_shipped_mutants(batch, how, limits.restart(), wanted)
+            results = check_shipped_mutants(batch, how, limits.restart(), wanted)
+        if not wanted:
+            subject = " ".join(batch)
+            yield next(results, report_gap(subject, "mutant", Gap(GapKind.UNCHECKED, f"{subject}: {NO_MUTANT}")))
+        yield from results
 
 
 def _split_inputs(names: Sequence[str], *, together: bool) -> Iterator[list[str]]:

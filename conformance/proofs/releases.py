@@ -41,13 +41,18 @@ class Releases(NamedTuple):
 DEFAULT_RELEASES = Releases.of(DEFAULT_CHOICE)
 
 
+def read_etcd_release(given: GivenRelease) -> Version | None:
+    """Return the release of etcd that is named, if it is one."""
+    etcd = re.fullmatch(r"(?:etcd[ -]?)?v?(3\.\d)(?:\.(\d{1,3}))?", str(given).strip())
+    return Version.parse(f"{etcd[1]}.{etcd[2] or ETCD_PATCHES[etcd[1]]}") if etcd and etcd[1] in ETCD_PATCHES else None
+
+
 def read_releases(given: GivenRelease) -> Releases:
     """Read a release of Kubernetes, or one of etcd under the default Kubernetes. Raises InvalidInput."""
     if given is None:
         return DEFAULT_RELEASES
-    etcd = re.fullmatch(r"(?:etcd[ -]?)?v?(3\.\d)(?:\.(\d{1,3}))?", str(given).strip())
-    if etcd and etcd[1] in ETCD_PATCHES:
-        return DEFAULT_RELEASES._replace(etcd=Version.parse(f"{etcd[1]}.{etcd[2] or ETCD_PATCHES[etcd[1]]}"))
+    if etcd := read_etcd_release(given):
+        return DEFAULT_RELEASES._replace(etcd=etcd)
     try:
         return Releases.of(choose_release(given))
     except InvalidInput:

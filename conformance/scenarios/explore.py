@@ -39,6 +39,7 @@ from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
 from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
@@ -60,6 +61,7 @@ from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
+from kubeproof.conformance.scenarios.demands import demand_budgets, find_used
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED, SearchAccount
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.kept import PackedResult, is_final, pack_result, unpack_result
@@ -133,6 +135,8 @@ class How:
     """Whether a violation that the scenario does not expect is traced to lines of impl/ (locating.py)."""
     lists_hazards: bool = True
     """Whether the result of a complete search lists the hazards of the model. Each reached one costs a search and a Run."""
+    demands: tuple[Demand, ...] = ()
+    """The settings and specifications that the user has named (demands.py)."""
 
 
 class Counterexample(NamedTuple):
@@ -200,7 +204,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     if not how.keeps_result or scenario.system not in KEPT_SYSTEMS or has_other_inputs:
         return _search_scenario(name, scenario, limits, how)
     switches = how.exact, how.explains, how.skips_covered, how.locates, how.lists_hazards
-    entry = Entry[PackedResult]((name, scenario, how.refines, how.forbids, how.guards, switches), PackedResult)
+    entry = Entry[PackedResult]((name, scenario, how.refines, how.forbids, how.guards, how.demands, switches), PackedResult)
     if kept := entry.recall():
         return unpack_result(kept)
     result = _search_scenario(name, scenario, limits, how)
@@ -245,6 +249,8 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
+    demands = demand_budgets(model, how.demands, wants_all=is_custom or how.node is not None)
+    account.demands += demands
     account.expects_rejection = scenario.property is not None and scenario.expects_violation(NOT_REFINED)
     answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
     is_finished = True
@@ -285,6 +291,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             account.outside |= dict.fromkeys(account.list_open(goals), "its specification does not apply")
             if not account.checked:
                 account.gaps.append(Gap(GapKind.UNCHECKED, NOTHING_TO_CHECK))
+            account.used.update(find_used(demands, account.details.refines or {}, scenario, exploration, limits))
         if violation is None and not lacking:
             _compare_count(account, scenario, exploration.statistics.distinct)
     except NoCounterexample as violated:

@@ -362,6 +362,11 @@ def read_comment(path: Path) -> str:
     return " ".join(line.removeprefix("#").strip() for line in comment)
 
 
+def read_system(name: str) -> str:
+    """Return the system of a scenario. Raises InvalidInput."""
+    return _read(_resolve_path(name), name)[0].system
+
+
 def list_stated(name: str, settings: Iterable[str]) -> list[str]:
     """Return the sizes and options that the user has given: as settings, or in a scenario that is not shipped."""
     path = _resolve_path(name)
@@ -641,7 +646,7 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         lines = {field.replace("faults", "bugs", 1): line for field, line in lines.items()}
     with locate_errors(name, lines):
         scenario = convert(value, Scenario)
-        if "expected" not in value and scenario.property is not None:
+        if scenario.expected is not Verdict.VIOLATED and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
         scenario.files = [str(path.parent / file) for file in scenario.files]
         for file in scenario.files:

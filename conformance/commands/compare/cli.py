@@ -15,7 +15,7 @@ from kubeproof.conformance.cli.completion import complete_scenario
 from kubeproof.conformance.cli.options import add_engine_options, fill_options, jobs_option, set_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.compare.job import make_jobs
-from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOptions
+from kubeproof.conformance.commands.compare.options import CompareOptions
 
 
 @click.command(cls=Command, manual="exploring-nodes.md")
@@ -25,7 +25,7 @@ from kubeproof.conformance.commands.compare.options import DEFAULTS, CompareOpti
 @set_option
 @jobs_option
 @click.option("--steps", type=click.IntRange(min=1), metavar="N", help="Compare N steps of random walks instead, without bounds.")
-@click.option("--seed", type=click.IntRange(min=0), default=DEFAULTS.seed, help="Seed of the random walks.")
+@click.option("--seed", type=click.IntRange(min=0), help="Seed of the random walks.")
 @add_engine_options
 def compare(jobs: int | None, report: Report, **values: Any) -> int:
     """Compare your implementation of Raft step by step with kubeproof's, which follows etcd's.

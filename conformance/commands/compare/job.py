@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.commands.compare.options import CompareOptions
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.commands.options import DEFAULT_SEED, list_assignments
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -18,10 +18,11 @@ def make_jobs(options: CompareOptions, execution: Execution) -> list[Job]:
 
     options.require_valid()
     settings = list_assignments(options.settings)
+    seed = DEFAULT_SEED if options.seed is None else options.seed
 
     def compare_scenario(name: str, limits: Limits) -> Result:
         if options.steps:
-            return compare_at_random(name, settings, options.node, options.steps, options.seed, limits)
+            return compare_at_random(name, settings, options.node, options.steps, seed, limits)
         with progress_line() as show:
             if options.observable:
                 return compare_observable(name, settings, options.node, limits, show)

@@ -23,7 +23,7 @@ class CompareOptions(Options):
     observable: bool = False
     settings: Assignments = msgspec.field(default=[], name="set")
     steps: Positive | None = None
-    seed: Count = 1
+    seed: Count | None = None
 
     kind = "comparison"
     patterns = ("scenarios",)
@@ -33,6 +33,5 @@ class CompareOptions(Options):
         require_distinct_settings(list_assignments(self.settings))
         if self.observable and self.steps:
             raise InvalidInput("--steps", None, "cannot be combined with --observable, as random walks compare the whole state")
-
-
-DEFAULTS = CompareOptions(scenarios=[], node="")
+        if self.seed is not None and not self.steps:
+            raise InvalidInput("--seed", None, "expected --steps with --seed: a full comparison draws nothing at random")

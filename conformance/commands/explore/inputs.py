@@ -89,7 +89,9 @@ def explore_input(
 
         return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
     if scenario.system not in (FAILOVER, SWEEP):  # These account for their settings themselves.
-        how = replace(how, demands=(*list_scenario_demands(name, scenario, settings, how.refines, has_other_node=bool(how.node)),))
+        how = replace(
+            how, demands=(*list_scenario_demands(name, scenario, settings, how.refines, has_other_node=bool(how.node)),)
+        )
     result = explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
     return confirm_pass(result, name, scenario, settings, limits, how)
 

@@ -16,11 +16,12 @@ from typing import TYPE_CHECKING
 
 from msgspec import structs
 
+from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.explore.inputs import UserInputs, confirm_pass, explore_input, has_files, load_input
-from kubeproof.conformance.commands.explore.options import DEFAULTS, ExploreOptions
+from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job, hash_inputs
-from kubeproof.conformance.commands.options import list_assignments, require_distinct_settings
+from kubeproof.conformance.commands.options import DEFAULT_SEED, list_assignments, reject_option, require_distinct_settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -67,13 +68,15 @@ def make_jobs(options: ExploreOptions, execution: Execution, read_default: Calla
 
 def resolve_options(options: ExploreOptions, execution: Execution) -> ExploreOptions:
     """Return valid options in which the group has become scenarios, and the release a setting. Raises InvalidInput."""
-    from kubeproof.conformance.scenarios.scenario import select_release
+    from kubeproof.conformance.scenarios.scenario import read_system, select_release
 
     settings = [*list_assignments(options.settings), *select_release(options.release)]
     require_distinct_settings(settings)
     scenarios = [*options.scenarios, *_list_group(options, execution.tell)]
     options = structs.replace(options, scenarios=scenarios, group=None, settings=settings, release=None)
     options.require_valid(has_cluster=execution.cluster is not None)
+    if options.seed is not None and not options.walks and not any(read_system(name) == SWEEP for name in scenarios):
+        raise reject_option("--seed", "expected --walks or a sweep with --seed: an exhaustive search draws nothing at random")
     return options
 
 
@@ -128,6 +131,7 @@ def collect_inputs(options: ExploreOptions) -> UserInputs:
 
 def _search(options: ExploreOptions, how: How, name: str, limits: Limits) -> Result:
     from kubeproof.conformance.explore.progress import progress_line
+    from kubeproof.conformance.scenarios.demands import demand_settings, demand_specification
     from kubeproof.conformance.scenarios.explore import explore_scenario
     from kubeproof.conformance.scenarios.own_model import import_model
 
@@ -135,9 +139,9 @@ def _search(options: ExploreOptions, how: How, name: str, limits: Limits) -> Res
     with progress_line() as show:
         how = replace(how, progress=show)
         if name not in options.models:
-            return explore_input(
-                name, settings, collect_inputs(options), limits, how, None if options.seed == DEFAULTS.seed else options.seed
-            )
+            return explore_input(name, settings, collect_inputs(options), limits, how, options.seed)
+        keys = [setting.partition("=")[0] for setting in settings]
+        how = replace(how, demands=(*demand_settings(keys), *map(demand_specification, how.refines)))
         with import_model(name) as own:
             return explore_scenario(name, own.make_scenario(settings=settings), limits, how)
 
@@ -152,7 +156,8 @@ def _take_walks(options: ExploreOptions, tell: Callable[[str], object], name: st
             scenario = stack.enter_context(import_model(name)).make_scenario(settings=settings)
         else:
             scenario = load_input(name, settings, collect_inputs(options), options.node, tell)
-        return walk(name, scenario, options.walks or 0, options.seed, limits, tuple(options.forbid))
+        seed = DEFAULT_SEED if options.seed is None else options.seed
+        return walk(name, scenario, options.walks or 0, seed, limits, tuple(options.forbid))
 
 
 def _hash_scenario(options: ExploreOptions, name: str) -> str | None:

@@ -30,7 +30,7 @@ class ExploreOptions(Options):
     node: str | None = None
     keep_steps: bool = False
     walks: Positive | None = None
-    seed: Count = 1
+    seed: Count | None = None
     no_suggestions: bool = False
 
     kind = "exploration"
@@ -67,6 +67,3 @@ class ExploreOptions(Options):
         for flag, value in given.items():
             if self.all and value:
                 raise reject_option("--all", f"{flag} cannot be combined with --all; remove one of them")
-
-
-DEFAULTS = ExploreOptions()

@@ -70,8 +70,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
 
     @property
     def ci_verdict(self) -> Verdict:
-        misses_violation = self.details.expected is Verdict.VIOLATED and self.details.as_expected is False
-        if misses_violation and self.result.verdict is Verdict.HOLDS:
+        is_unexpected = self.details.expected is not Verdict.HOLDS and self.details.as_expected is False
+        if is_unexpected and self.result.verdict is Verdict.HOLDS:
             return decide_expectation(self.result, is_met=False)
         return self.result.verdict
 
@@ -112,7 +112,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
     def list_problems(self) -> Iterator[Problem]:
         yield from super().list_problems()
         if self.heading is Heading.MISSED:
-            sentence = f"expected {self._name_expectation()}, found none"
+            outcome = "found none" if self.details.expected is Verdict.VIOLATED else "but all properties hold"
+            sentence = f"expected {self._name_expectation()}, {outcome}"
             yield Problem(Heading.MISSED, sentence, places=locate_expectation(self.result), fixes=make_fixes(AFTER_MISS))
         yield from describe_hazards(locate_hazards(self.result), has_files=bool(self.details.searches))
 

@@ -74,18 +74,18 @@ def prove(list_: bool, jobs: int | None, cluster: Cluster | None, report: Report
       kubeproof prove --mutants
     """
     options = fill_options(ProveOptions, values)
-    options.release = options.release or read_configured_release(options.specs)
+    release = read_configured_release(options.specs) if options.release is None else options.release
     if list_:
         from kubeproof.conformance.proofs.releases import read_releases
 
-        releases = read_releases(options.release)
+        releases = read_releases(release)
         rows = _list_properties(options.specs, releases) if options.specs else _list_specifications(releases)
         print_listing(rows, as_json=report.as_json)
         if options.specs and not report.as_json:
             for line in _explain_listing(options.specs, releases):
                 print_note(line)
         return 0
-    pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), resumes=True)
+    pending = prove_specifications(options, report.make_execution(jobs, cluster), report.make_limits(), release, resumes=True)
     present = partial(ProofPresenter, explain=options.explain, named=[*options.specs, options.property or ""])
     return report.end(report.take(result, present) for result in pending)
 

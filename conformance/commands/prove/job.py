@@ -10,31 +10,26 @@ from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.verdict import Result
 
-NO_MUTANT = (
-    "there is no mutant (a deliberately broken variant of the specification) to check, because none is declared and no action has"
-    " a guard that could be removed: add a guard with `do.require`, or prove it without mutants"
-)
 
-
-def make_jobs(options: ProveOptions, execution: Execution) -> Iterator[Job]:
+def make_jobs(options: ProveOptions, execution: Execution, default_release: GivenRelease = None) -> Iterator[Job]:
     """Yield a job for each property or mutant."""
 
     def prove(limits: Limits) -> list[Result]:
-        return [*prove_specifications(options, execution, limits)]
+        return [*prove_specifications(options, execution, limits, default_release)]
 
     return split_job(options.kind, " ".join(options.specs), prove, partial(ProofPresenter, explain=options.explain))
 
 
 def prove_specifications(
-    options: ProveOptions, execution: Execution, limits: Limits, *, resumes: bool = False
+    options: ProveOptions, execution: Execution, limits: Limits, default_release: GivenRelease = None, *, resumes: bool = False
 ) -> Iterable[Result]:
     """Yield each result when it is ready. If it `resumes`, what earlier runs have proven counts. Raises InvalidInput."""
+    from kubeproof.conformance.commands.prove.demands import append_unmet
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
     from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
@@ -45,7 +40,7 @@ def prove_specifications(
     from kubeproof.models.catalogue import LINKS, NAMES
 
     options.require_valid(has_cluster=execution.cluster is not None)
-    releases = read_releases(options.release)
+    releases = read_releases(options.release or default_release)
     opinion = None
     if options.second_opinion:
         require_cvc5()
@@ -68,12 +63,6 @@ def prove_specifications(
             return results
         raise reject_option("--property", f"expected a property that a declared mutant violates, got {options.property!r}")
     if options.mutants:
-        return _require_mutant(check_all_mutants(names, how, limits), " ".join(names))
-    return map(releases.choice.mark, prove_all(names, options.property, how, limits, find_ids(options.property or "")))
-
-
-def _require_mutant(results: Iterator[Result], subject: str) -> Iterator[Result]:
-    """Yield the results, or `unknown` if there is none."""
-    gap = Gap(GapKind.UNCHECKED, f"{subject}: {NO_MUTANT}")
-    yield next(results, report_gap(subject, "mutant", gap))
-    yield from results
+        return check_all_mutants(names, how, limits)
+    proofs = prove_all(names, options.property, how, limits, find_ids(options.property or ""))
+    return append_unmet(options, map(releases.choice.mark, proofs))

@@ -26,6 +26,10 @@ class ProveOptions(Options):
 
         if self.mutants and self.second_opinion:
             raise reject_option("--mutants", "--mutants cannot be combined with --second-opinion")
+        if self.mutants and self.release is not None:
+            raise reject_option("--release", "--mutants cannot be combined with --release, as mutants are the same in all")
+        if self.property == "":
+            raise reject_option("--property", "expected the name of a property, got nothing")
         if self.mutants and self.property and self.update_hints:
             raise reject_option("--update-hints", "--update-hints needs all mutants, so omit --property")
         if (has_cluster or self.update_hints) and any(map(is_file_name, self.specs)):

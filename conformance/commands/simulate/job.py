@@ -14,6 +14,7 @@ from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.options import list_assignments, reject_option
+from kubeproof.conformance.commands.simulate.demands import list_demands, share_demands
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.simulate.presenter import SimulationPresenter
 from kubeproof.conformance.commands.table import prefer
@@ -40,9 +41,8 @@ def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     presenter = partial(SimulationPresenter, requested_events=options.events)
     present = prefer(presenter, SimulationDetails)
     jobs = [Job(options.kind, subject, simulate_subject, present) for subject in seeds]
-    if len(jobs) == 1:
-        return execution.distribute(jobs, execution.cluster)
-    return execution.distribute(jobs, execution._replace(jobs=min(len(jobs), execution.processors)).make_executor())
+    executor = execution._replace(jobs=min(len(jobs), execution.processors)).make_executor() if jobs[1:] else execution.cluster
+    return share_demands(execution.distribute(jobs, executor), list_demands(options))
 
 
 def _select_arguments(options: SimulateOptions, known: Container[str], what: str) -> dict[str, object]:

@@ -9,6 +9,7 @@ from typing import Self
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.commands.simulate.demands import BUG
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem
 from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
@@ -19,6 +20,7 @@ from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import SIMULATION, name_failure
+from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -49,7 +51,7 @@ class SimulationPresenter(Presenter[SimulationDetails]):
     def heading(self) -> Heading:
         if self.result.verdict is Verdict.HOLDS and self.details.hazard:
             return Heading.HAZARD
-        if self.result.verdict is Verdict.HOLDS and self.details.bugs:
+        if BUG in self.result.unmet and all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):
             return Heading.MISSED
         return super().heading
 
@@ -88,14 +90,12 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         diagnosis = super().diagnose_together(presenters, is_named=is_named)
         if any(presenter.details.seeds for presenter in presenters):  # Each sums up its seeds already.
             return diagnosis
-        has_violation = any(presenter.result.verdict is Verdict.VIOLATED for presenter in presenters)
         told = set()
         problems = []
         for problem in diagnosis.problems:
             is_similar = (problem.heading, problem.ids) in told
             told.add((problem.heading, problem.ids))
-            if problem.heading is not Heading.MISSED or not (has_violation or is_similar):
-                problems.append(structs.replace(problem, is_similar=is_similar))
+            problems.append(structs.replace(problem, is_similar=is_similar))
         held = [presenter._list_claims() for presenter in presenters if presenter.result.verdict is Verdict.HOLDS]
         passed = []
         if held:
@@ -110,12 +110,12 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         )
 
     def list_problems(self) -> Iterator[Problem]:
-        yield from super().list_problems()
         if self.heading is Heading.MISSED:
-            sentence = f"this run did not expose the injected bug {' and '.join(self.details.bugs or ())}"
-            fix = f"inject {'other ' if self.details.faults else ''}faults with --faults, and try more runs with --seeds"
-            yield Problem(Heading.MISSED, sentence, fixes=make_fixes(fix))
-        elif self.heading is Heading.HAZARD and self.details.hazard:
+            for demand in self.result.unmet:
+                yield Problem(Heading.MISSED if demand == BUG else Heading.UNKNOWN, demand.problem, fixes=make_fixes(demand.fix))
+            return
+        yield from super().list_problems()
+        if self.heading is Heading.HAZARD and self.details.hazard:
             yield Problem(
                 Heading.HAZARD,
                 "a former leader still writes in this run",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from importlib import import_module
 from itertools import chain, groupby
 from pathlib import Path
@@ -76,10 +77,17 @@ def _read_entries(keys: tuple[str, ...], value: object) -> Iterator[Entry]:
                 yield Entry((*keys, position), item)
             case Refining():
                 yield Entry((*keys, position), ExploreOptions(models=[item.model], refines=item.refines))
-            case Node() if item.scenarios:
+            case Node():
                 yield Entry((*keys, position), ExploreOptions(item.scenarios, node=item.command))
             case str() if key in FROM_TEXTS:
                 yield Entry((*keys, position), FROM_TEXTS[key]([item]))
+
+
+def takes_release(entry: Entry) -> bool:
+    """Return whether the release of the command line can apply to an entry."""
+    if isinstance(entry.options, SimulateOptions):
+        return entry.options.system == "cluster"
+    return isinstance(entry.options, FailoverOptions | CampaignOptions | ProveOptions | ScheduleOptions | ExploreOptions)
 
 
 def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execution: Execution) -> Iterable[Job]:
@@ -89,7 +97,10 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
     make_jobs: Callable[..., Iterable[Job]] = import_module(f"{package}.job").make_jobs
     if given.release and isinstance(options, FailoverOptions | CampaignOptions):
         options = structs.replace(options, release=given.release)
-    if isinstance(options, ProveOptions | ScheduleOptions):
+    if isinstance(options, ProveOptions):  # The release of all entries need not change each proof.
+        make_jobs = partial(make_jobs, default_release=given.release or project.release)
+        options = structs.replace(options, release=None if given.release else options.release)
+    if isinstance(options, ScheduleOptions):
         options = structs.replace(options, release=given.release or options.release or project.release)
     match options:
         case FailoverOptions():
@@ -119,6 +130,9 @@ def _split_proofs(options: ProveOptions) -> Iterator[list[str]]:
     """Yield the names that get the remaining time together. A property is looked up in all shipped ones, as by the command."""
     from kubeproof.conformance.proofs.custom_file import is_file_name
 
+    if options.release:  # One proof that depends on it is enough.
+        yield options.specs
+        return
     for are_files, names in groupby(options.specs, is_file_name):
         if options.property and not are_files:
             yield [*names]

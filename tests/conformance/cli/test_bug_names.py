@@ -39,7 +39,7 @@ def test_a_misspelt_bug_gets_no_table():
 def test_a_run_that_misses_its_bug_says_so():
     arguments = ["simulate", "raft", "--events", "300"]
     done = commands.run([*arguments, "--bug", "raft-vote-not-stored"])
-    assert (done.returncode, "did not expose the injected bug" in done.stdout) == (0, True)
+    assert (done.returncode, "did not expose the injected bug" in done.stdout) == (2, True)
     assert done.stdout.startswith("MISSED  ")
     assert "(injected bug vote_not_stored, no faults, 3 nodes, " in done.stdout
     assert "fix:  inject faults with --faults" in done.stdout

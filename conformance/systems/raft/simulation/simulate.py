@@ -17,8 +17,10 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.unmet import add_demands
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
+from kubeproof.conformance.systems.raft.simulation.needs import list_idle
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, build_plan, draw_plan
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording
@@ -53,7 +55,7 @@ def simulate(
     if system != "raft":
         raise InvalidInput("SYSTEM", None, f"unknown system {system!r} (known: raft)")
     plan = build_plan(nodes=nodes, seed=seed, events=events, faults=faults, bugs=bug, options=options or {}, liveness=liveness)
-    return run_plan(plan, limits or Limits(), out)
+    return add_demands(run_plan(plan, limits or Limits(), out), list_idle(plan, options or ()))
 
 
 def simulate_varied(seed: int, limits: Limits, events: int = VARIED_EVENTS) -> Result:
