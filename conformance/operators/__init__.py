@@ -9,5 +9,6 @@ to learn the state after each step, and then runs a test for each applicable fau
 - oracles.py finds what went wrong in a test, and groups.py reports the failures with the same effect as one *group*.
 - effects.py gives findings the ids that a plan accepts, and gaps.py lists what rules out `holds`.
 - scaffold/ writes a first plan, for `kubeproof init`.
-- health.py and evidence.py doubt that the operator works at all, and churn.py finds its needless writes.
+- health.py, evidence.py, reconciles.py and handlers.py doubt that the operator works at all.
+- churn.py finds its needless writes.
 """

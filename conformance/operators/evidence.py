@@ -13,6 +13,7 @@ from kubeproof.conformance.operators.effects import Effect, make_effect
 from kubeproof.conformance.operators.harness.inputs import READS, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, RecordedWrite
 from kubeproof.conformance.operators.harness.server import strip_bookkeeping
+from kubeproof.conformance.operators.kopf_notes import strip_notes
 from kubeproof.conformance.operators.properties import (
     KEEPS_FAILING,
     NEVER_ACTS,
@@ -65,8 +66,8 @@ def list_active_steps(record: Record) -> set[int]:
 
 def find_ignored_steps(steps: Sequence[Step], record: Record) -> Iterator[Effect]:
     """Yield a finding for each step that is meant for the operator, and on which it does not act."""
-    only_finalized = _list_finalizing_steps(record)
-    active = list_active_steps(record) - only_finalized
+    idle = _list_bookkeeping_steps(record)
+    active = list_active_steps(record) - idle.keys()
     reacts_to = {(step.target, _is_creation(number, record)) for number, step in enumerate(steps, 1) if number in active}
     for number, step in enumerate(steps, 1):
         # Deletions and disruptions may be left to the built-in controllers.
@@ -85,40 +86,46 @@ def find_ignored_steps(steps: Sequence[Step], record: Record) -> Iterator[Effect
         if is_ignored:
             kind, _, name = step.target
             action = f"{step.verb} {kind} {name}".strip()
-            reaction = "only changes a finalizer in" if number in only_finalized else "does not act on"
+            reaction = f"only changes {idle[number]} in" if number in idle else "does not act on"
             message = f"the operator {reaction} step {number} ({action})"
             advice = HOW_TO_START if _is_creation(number, record) else HOW_TO_CHANGE
             yield make_effect(NEVER_ACTS, [action], message, number, names=[f"{kind} {name}"])._replace(advice=advice)
 
 
-def _list_finalizing_steps(record: Record) -> set[int]:
-    """Return the steps that create or delete an object, in which the operator has only added or removed finalizers.
+def _list_bookkeeping_steps(record: Record) -> dict[int, str]:
+    """Return what the operator has changed in each step with only kopf's notes, or only finalizers in a creation or deletion.
 
-    A reconcile does that first, also if it then waits for something that never comes. But a cleanup may be all that an
+    A reconcile adds one first, also if it then waits for something that never comes. But a cleanup may be all that an
     operator has to do, so a finalizer counts as work if the deletion of its object, or of the namespace, leads to further writes.
     """
     own = [write for write in record.writes if write.actor == OPERATOR and write.point]
-    finalizing = [write for write in own if _only_changes_finalizers(write)]
-    targets = {(write.step, write.point.resource, write.point.name) for write in finalizing if write.point}
-    working = {write.step for write in own if not _only_changes_finalizers(write)}
+    bookkeeping = [*filter(is_bookkeeping, own)]
+    finalizing = [write for write in bookkeeping if not write.new or finalizers(write.old) != finalizers(write.new)]
+    targets = {(write.step, write.point.resource, write.point.name) for write in bookkeeping if write.point}
+    working = {write.step for write in own if not is_bookkeeping(write)}
     for point, *_ in record.requests:
         if point.verb not in READS and (point.step, point.resource, point.name) not in targets:
             working.add(point.step)
     deletions = {write.step for write in record.writes if (write.actor, write.verb) == (USER, "delete")}
     cleaned_up = {write.key for write in finalizing if write.step in deletions & working}
     steps = {write.step for write in finalizing if write.key not in cleaned_up} - working
-    return {step for step in steps if step in deletions or _is_creation(step, record)}
+    noting = {write.step for write in bookkeeping} - {write.step for write in finalizing} - working
+    idle = {step: "a finalizer" for step in steps if step in deletions or _is_creation(step, record)}
+    return idle | dict.fromkeys(noting, "kopf's own annotations")
 
 
-def _only_changes_finalizers(write: RecordedWrite) -> bool:
+def is_bookkeeping(write: RecordedWrite) -> bool:
+    """Whether a write changes finalizers or kopf's notes, and nothing else."""
     if not write.new:  # The removal of the last finalizer deletes an object.
         return write.verb in ("update", "patch")
-    if not write.old or finalizers(write.old) == finalizers(write.new):
+    if not write.old:
         return False
-    old, new = (
-        strip_bookkeeping(value | {"metadata": value["metadata"] | {"finalizers": None}}) for value in (write.old, write.new)
-    )
-    return old == new
+    old, new = map(strip_bookkeeping, (write.old, write.new))
+    return old != new and _strip_books(old) == _strip_books(new)
+
+
+def _strip_books(value: Object) -> Object:
+    return strip_notes(value | {"metadata": value["metadata"] | {"finalizers": None}})
 
 
 def _is_creation(step: int, record: Record) -> bool:

@@ -3,7 +3,7 @@
 An operator that is stuck, for example because it cannot reach its database, ends in the same state under every fault. So the
 fault-free runs of `kubeproof operator` are searched for warning signs, called doubts: a custom resource that never becomes
 Ready (`never_ready`), and connection errors that persist in the log or in a status (`never_connects`). evidence.py,
-reconciles.py and appointments.py add further ones.
+reconciles.py, handlers.py and appointments.py add further ones.
 
 A resource is expected to become Ready if it has that condition, or if its CRD has a column for it. Without such a condition,
 the signs are a `status.ready` that stays false, and a `status.phase` or `status.state` such as Pending. A connection error
@@ -19,7 +19,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.operators import appointments, evidence, reconciles
+from kubeproof.conformance.operators import appointments, evidence, handlers, reconciles
 from kubeproof.conformance.operators.effects import Effect, identify, make_effect
 from kubeproof.conformance.operators.harness.names import DOMAIN
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
@@ -123,9 +123,9 @@ def _find_errors(record: Record) -> Iterator[Effect]:
     requests = [*evidence.find_failing_requests(record)]
     yield from (*connections, *requests)
     responses = [failed.message for failed in record.failed_requests if requests and failed.message]
-    for error, doubt in reconciles.find_failing_reconciles(record):
-        is_connection = connections and CONNECTION_FAILURE.search(error.text)
-        if not (is_connection or any(response in error.text for response in responses)):
+    for error, doubt in (*reconciles.find_failing_reconciles(record), *handlers.find_failing_handlers(record)):
+        is_connection = connections and CONNECTION_FAILURE.search(error)
+        if not (is_connection or any(response in error for response in responses)):
             yield doubt
 
 

@@ -1,14 +1,16 @@
 """Finds the reconciles of a fault-free run that still fail when a step ends, for health.py.
 
 Such an operator may send no failing request and write no status, for example if it misses an object in its cache. Only its log
-tells (harness/reconcile_errors.py). But controller-runtime logs no success by default, and a correct operator often fails a few
+tells (harness/reconcile_errors.py). But these libraries log no success by default, and a correct operator often fails a few
 times. So a reconcile counts as recovered on either of two signs:
 
 - After the last error, the operator has written its object or a child of it, or a step has changed that object.
-- The next retry was due, and has logged no error. The default delay starts at 5 ms and doubles with each failure (client-go's
-  ItemExponentialFailureRateLimiter). A slower one shows in the interval between the last two errors.
+- The next retry was due, and has logged no error. In controller-runtime, the default delay starts at 5 ms and doubles with
+  each failure (client-go's ItemExponentialFailureRateLimiter). In the Java Operator SDK it starts at 2 s. A slower one shows in
+  the interval between the last two errors.
 
-A terminal error is never retried, so only the first sign applies to it. evidence.py finds conflicts that persist.
+A terminal error is never retried, and kube-rs has no default delay, so only the first sign applies to these. evidence.py finds
+conflicts that persist, and handlers.py the failures under kopf.
 """
 
 from __future__ import annotations
@@ -29,9 +31,9 @@ DOUBLINGS_MAX = 18
 """The default delay stops growing at 1,000 s."""
 LATENESS_S = 0.1
 """A retry is overdue after one and a half times its delay, and this time."""
-TERMINAL = "terminal error: "
 CONFLICT = "the object has been modified"
-STALE_CACHE = re.compile(r"not found|already exists|Precondition failed")
+OUTDATED = re.compile(r"already exists|Precondition failed")
+STALE_CACHE = re.compile(rf"not found|{OUTDATED.pattern}")
 """A correct operator gets these errors once after its own write, and its retry then has nothing to do."""
 UNKNOWN_KIND = re.compile(r'no matches for kind \\?"(\w+)')
 NOT_STARTED = "if kind is a CRD, it should be installed before calling Start"
@@ -40,12 +42,12 @@ HOW_TO_PROVIDE = "if the operator misses an object, create that in an earlier st
 HOW_TO_DEFINE = "add the CustomResourceDefinition of that kind to `setup` in the plan"
 
 
-def find_failing_reconciles(record: Record) -> Iterator[tuple[ReconcileError, Effect]]:
+def find_failing_reconciles(record: Record) -> Iterator[tuple[str, Effect]]:
     """Yield the last error of each reconcile that has not recovered at the end of a step, with its finding."""
     by_object: dict[tuple[str, str, str], list[ReconcileError]] = {}
     for error in record.reconcile_errors:
         if CONFLICT not in error.text:
-            by_object.setdefault((error.controller, error.namespace, error.name), []).append(error)
+            by_object.setdefault(error.subject, []).append(error)
     for errors in by_object.values():
         if failure := _find_failure(errors, record):
             step, error = failure
@@ -56,7 +58,7 @@ def find_failing_reconciles(record: Record) -> Iterator[tuple[ReconcileError, Ef
             message = f"{reconcile} still fails at the end of step {step}: {shortened(record.conceal(error.text))}"
             # The text and the name may have random parts, which must not change the id.
             effect = make_effect(KEEPS_FAILING, [f"reconcile {error.controller}"], message, step)
-            yield error, effect._replace(advice=HOW_TO_DEFINE if UNKNOWN_KIND.search(error.text) else HOW_TO_PROVIDE)
+            yield error.text, effect._replace(advice=HOW_TO_DEFINE if UNKNOWN_KIND.search(error.text) else HOW_TO_PROVIDE)
 
 
 def find_unstarted_controllers(record: Record) -> Iterator[Effect]:
@@ -76,12 +78,16 @@ def _find_failure(errors: Sequence[ReconcileError], record: Record) -> tuple[int
         earlier = [error for error in errors if error.step <= step]
         # The reconcile of an object of the setup may wait for what the first step creates.
         if not (step and earlier) or any(
-            _concerns(write, earlier[-1]) for write in record.writes[earlier[-1].position : position]
+            concerns(write, earlier[-1].name) for write in record.writes[earlier[-1].position : position]
         ):
             continue
         last = earlier[-1]
         series = _select_series(earlier)
-        if TERMINAL in last.text or (len(series) > 1 and _is_retry_pending(series, end_s)):
+        if last.delay_s is not None and is_gone(last.namespace, last.name, record.writes[:position]):
+            continue
+        if last.is_silent_until_retry and OUTDATED.search(last.text):
+            continue
+        if _is_retry_pending(series, end_s):
             return step, last
         if len(series) == 1 and last.step == step and last.is_returned and not STALE_CACHE.search(last.text):
             unretried.append(last)
@@ -100,23 +106,38 @@ def _select_series(errors: Sequence[ReconcileError]) -> list[ReconcileError]:
 
 
 def _is_retry_pending(series: Sequence[ReconcileError], end_s: float) -> bool:
-    """Whether an error has recurred, and its next retry was not yet overdue at this time."""
+    """Whether the next retry was not yet overdue at this time. An error whose delay is not known must have recurred."""
     last = series[-1]
-    interval_s = last.time_s - series[-2].time_s
+    interval_s = last.time_s - series[-2].time_s if len(series) > 1 else 0.0
+    if last.delay_s is not None:
+        return not is_overdue(end_s - last.time_s, max(last.delay_s, interval_s))
+    if len(series) == 1:
+        return False
     if last.is_returned:
         delay_s = max(2 * interval_s, FIRST_DELAY_S * 2 ** min(len(series) - 1, DOUBLINGS_MAX))
     else:  # The operator has logged the error itself, and may poll with RequeueAfter.
         delay_s = interval_s
     # Two errors may also stem from two events, between which the reconcile has succeeded.
     has_recurred = len(series) >= FAILURES_MIN or last.position == series[-2].position
-    return has_recurred and end_s - last.time_s <= 1.5 * delay_s + LATENESS_S
+    return has_recurred and not is_overdue(end_s - last.time_s, delay_s)
 
 
-def _concerns(write: RecordedWrite, error: ReconcileError) -> bool:
-    """Whether a write shows that a reconcile has come further, or starts another that would log the error again."""
-    if not error.name:
+def is_overdue(silence_s: float, delay_s: float) -> bool:
+    """Whether a retry with this delay must have come within the time since the last error."""
+    return silence_s > 1.5 * delay_s + LATENESS_S
+
+
+def is_gone(namespace: str, name: str, writes: Sequence[RecordedWrite]) -> bool:
+    """Whether these writes have deleted all objects of a name, so that no retry is left. A log need not name the kind."""
+    latest = {write.key: write.new for write in writes if (write.key.namespace, write.key.name) == (namespace, name)}
+    return bool(latest) and not any(latest.values())
+
+
+def concerns(write: RecordedWrite, name: str) -> bool:
+    """Whether a write shows that the reconcile of an object has come further, or starts another that would log its error."""
+    if not name:
         return write.actor == OPERATOR
     owners = [owner.get("name") for owner in items(get_written_object(write), "metadata", "ownerReferences")]
     if write.actor == OPERATOR:
-        return error.name in (write.key.name, *owners)
-    return write.actor == USER and error.name == write.key.name
+        return name in (write.key.name, *owners)
+    return write.actor == USER and name == write.key.name

@@ -11,6 +11,7 @@ from collections import Counter, deque
 from typing import Literal
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.handler_runs import read_handler_run
 from kubeproof.conformance.operators.harness.inputs import FaultKind, OperatorTest
 from kubeproof.conformance.operators.harness.reconcile_errors import ErrorReader
 from kubeproof.conformance.operators.harness.record import (
@@ -20,6 +21,8 @@ from kubeproof.conformance.operators.harness.record import (
     ErrorResponse,
     FailedRequest,
     FaultLimit,
+    HandlerRun,
+    Key,
     OnlineChecker,
     Reason,
     RequestName,
@@ -27,6 +30,7 @@ from kubeproof.conformance.operators.harness.record import (
 )
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import only_updates_times
+from kubeproof.conformance.systems.kubernetes.objects.fields import items
 
 LINES_MAX = 400
 """How many log lines and error responses are kept from the start of each step, and again from the end of the test."""
@@ -56,6 +60,7 @@ class Log:
         """By step and request, those whose last attempt has failed."""
         self.errors: dict[ErrorResponse, None] = {}
         self.reconciles = ErrorReader()
+        self.handler_runs: list[HandlerRun] = []
         self.limits: list[tuple[FaultLimit, FaultKind]] = []
         self.judged = 0
         """The number of writes that have been checked."""
@@ -95,7 +100,10 @@ class Log:
         number = replica if isinstance(replica, int) else replica.number
         self._count += 1
         if kind == "log" and not self._test.faults:
-            self.reconciles.read(text, step, len(self._cluster.writes), self._cluster.wall.read())
+            moment = step, len(self._cluster.writes), self._cluster.wall.read()
+            self.reconciles.read(text, *moment)
+            if run := read_handler_run(text, *moment):
+                self.handler_runs.append(run)
         is_line = kind in ("log", "error", "stub")
         if is_line:
             self._lines[step] += 1
@@ -115,6 +123,11 @@ class Log:
     def note_success(self, request: RequestName) -> None:
         """Note that a request needs no further attempt."""
         self.failed.pop((self._cluster.step, request), None)
+        if self.reconciles.errors:
+            namespace, _, name = request.target.rpartition("/")
+            target = self._objects.get(Key(request.resource.partition("/")[0], namespace, name), {})
+            owners = [owner["name"] for owner in items(target, "metadata", "ownerReferences")]
+            self.reconciles.note_reconcile([name, *owners], self._cluster.step)
 
     def note_limit(self, limit: FaultLimit, kind: FaultKind) -> None:
         """Note that a waiting time or a count has ended a fault."""

@@ -228,6 +228,7 @@ class Execution:
             converged=tuple(self._converged),
             converged_s=tuple(self._converged_s),
             reconcile_errors=tuple(self._log.reconciles.errors),
+            handler_runs=tuple(self._log.handler_runs),
             unanswered_hosts=self._launcher.unanswered_hosts,
             steps_without_effect=tuple(self._without_effect),
             started_at=self._started_at,

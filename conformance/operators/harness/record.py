@@ -166,6 +166,36 @@ class ReconcileError(NamedTuple):
     name: str
     text: str
     is_returned: bool = True
+    delay_s: float | None = None
+    """The time until its retry: infinite if there is none or if the log cannot tell, and None under controller-runtime."""
+    is_silent_until_retry: bool = False
+    """Whether the operator chooses that time and logs no retry, so that only a later request or success shows one."""
+
+    @property
+    def subject(self) -> tuple[str, str, str]:
+        """The controller and its object."""
+        return self.controller, self.namespace, self.name
+
+
+class HandlerRun(NamedTuple):
+    """A run of one of kopf's handlers that has ended after `position` writes. Its `kind` is a word such as `timer`."""
+
+    step: int
+    position: int
+    time_s: float
+    kind: str
+    id: str
+    namespace: str
+    name: str
+    failure: str
+    """What kopf says of it, or "" if it has succeeded."""
+    delay_s: float | None = None
+    """The time until its retry: infinite if there is none, and None if kopf does not say."""
+
+    @property
+    def subject(self) -> tuple[str, str, str, str]:
+        """The handler and its object."""
+        return self.kind, self.id, self.namespace, self.name
 
 
 class ErrorResponse(NamedTuple):
@@ -386,7 +416,8 @@ class Record(NamedTuple):
     converged_s: tuple[float, ...] = ()
     """The time at each of the `states`, in seconds since 1970."""
     reconcile_errors: tuple[ReconcileError, ...] = ()
-    """They are collected only in a test without faults."""
+    handler_runs: tuple[HandlerRun, ...] = ()
+    """Both are collected only in a test without faults."""
     unanswered_hosts: Mapping[str, str] = {}
     """The hosts that the operator has looked up, and that no stub serves, each with the ports of its Service if it has one."""
     steps_without_effect: tuple[int, ...] = ()

@@ -1,5 +1,8 @@
 """A reconcile that still fails when its step ends is told from one that has recovered, in each format of the log."""
 
+import json
+from math import inf
+
 import pytest
 
 from kubeproof.conformance.operators.effects import identify
@@ -32,6 +35,31 @@ LINES = {
     "slog": f'time=2026-01-01T00:00:00Z level=ERROR msg="Reconciler error" controller=book namespace=b name=a err={QUOTED}',
     "zerolog": f"1:00AM \x1b[31mERR\x1b[0m Reconciler error \x1b[36merror=\x1b[0m{QUOTED} controller=book name=a namespace=b",
 }
+# These lines are from the Java Operator SDK 5.1 and kube-rs 2, with other names.
+JAVA_SCOPE = "ExecutionScope{ resource id: ResourceID{name='a', namespace='b'}, version: 101}"
+JAVA_RETRIED = (
+    "[ReconcilerExecutor-book-25] WARN io.javaoperatorsdk.operator.processing.event.EventProcessor - Uncaught error during event "
+    f"processing {JAVA_SCOPE} - but another reconciliation will be attempted because a superseding event has been received or "
+    "another retry attempt is pending."
+)
+JAVA_EXCEPTION = "java.lang.IllegalStateException: the book has no size"
+JAVA_FINAL = [
+    f"Uncaught error during event processing {JAVA_SCOPE} - no superseding event is present and this is the retry last attempt",
+    f"Exhausted retries for scope {JAVA_SCOPE}.",
+    f"Error during event processing {JAVA_SCOPE}",
+]
+RUST_OBJECT = (
+    'ObjectRef { dyntype: ApiResource { group: "shop.example", version: "v1", api_version: "shop.example/v1", kind: "Book", '
+    'plural: "books" }, name: "a", namespace: Some("b"), extra: Extra { resource_version: Some("101"), uid: Some("87ad") } }'
+)
+RUST_SPAN = "reconciling object{object.ref=Book.v1.shop.example/a.b object.reason=object updated}"
+RUST_LINES = {
+    "display": "2026-01-01T00:00:00Z  WARN op: reconcile failed: reconciler for object Book.v1.shop.example/a.b failed",
+    "debug": f'2026-01-01T00:00:00Z  WARN op: reconcile failed: ReconcilerFailed(Error("no size"), {RUST_OBJECT})',
+    "policy": f'\x1b[2m2026-01-01T00:00:00Z\x1b[0m \x1b[33m WARN\x1b[0m {RUST_SPAN}: op: reconcile failed: Error("no size")',
+    "policy as json": r'{"level":"WARN","fields":{"message":"reconcile failed: Error(\"no size\")"},"target":"op",'
+    '"span":{"object.reason":"object updated","object.ref":"Book.v1.shop.example/a.b","name":"reconciling object"}}',
+}
 SLOW = [0, 1, 3]
 """The times of the errors with a rate limiter that starts at one second."""
 
@@ -49,9 +77,47 @@ def test_an_error_is_read_in_each_format(line):
 
 
 def test_an_error_of_several_lines_is_read_from_klog():
-    assert [error.text for error in read('E0101 1 c.go:3] "Reconciler error" err=<', "\tno Shelf", "\tno room", " >")] == [
-        "no Shelf"
-    ]
+    errors = read('E0101 1 c.go:3] "Reconciler error" err=<', "\tno Shelf", "\tterminal error: no room", f" > {PAIRS}")
+    assert errors == [ReconcileError(1, 2, 3.0, "book", "b", "a", "no Shelf; terminal error: no room", delay_s=inf)]
+
+
+def test_the_causes_of_zap_do_not_replace_the_error():
+    line = '{"msg":"Reconciler error","error":"terminal error: a; b","errorCauses":[{"error":"a"},{"error":"b"}]}'
+    assert [(error.text, error.delay_s) for error in read(line)] == [("terminal error: a; b", inf)]
+
+
+def judge(*lines, end_s=8.0, later=()):
+    """Return the messages for one step, whose lines are all printed after three seconds."""
+    errors = [error._replace(position=0) for error in read(*lines)]
+    record = Record(OperatorTest(), Ending("completed", 1), writes=later, converged=((1, len(later)),), converged_s=(end_s,))
+    return [finding.message for _, finding in find_failing_reconciles(record._replace(reconcile_errors=errors))]
+
+
+def test_the_java_sdk_has_recovered_if_its_retry_is_overdue():
+    [message] = judge(JAVA_RETRIED, JAVA_EXCEPTION, "\tat Op$R.reconcile(Op.java:14)", end_s=4)
+    assert message == f"the reconcile of b/a by the controller book still fails at the end of step 1: {JAVA_EXCEPTION}"
+    assert not judge(JAVA_RETRIED, JAVA_EXCEPTION)
+    assert not judge(JAVA_RETRIED, JAVA_EXCEPTION, end_s=4, later=(write("a"),))
+
+
+@pytest.mark.parametrize("message", JAVA_FINAL)
+def test_the_java_sdk_does_not_recover_after_its_last_attempt(message):
+    assert judge(message, end_s=100)
+    assert judge(json.dumps({"message": message, "level": "ERROR"}), end_s=100)
+
+
+@pytest.mark.parametrize("line", RUST_LINES.values(), ids=RUST_LINES)
+def test_kube_rs_fails_until_it_shows_a_success(line):
+    [message] = judge(line)
+    assert message.startswith("the reconcile of b/a still fails")
+    assert not judge(line, f"2026-01-01T00:00:00Z  INFO op: reconciled ({RUST_OBJECT}, Action {{ requeue_after: None }})")
+    assert not judge(line, later=(write("a"),))
+    assert not judge(line, later=(write("a", "garbage-collector")._replace(new=None),))
+
+
+@pytest.mark.parametrize("level_and_text", ["INFO {}: op: no error", "WARN {}: op: the field is deprecated"])
+def test_other_lines_of_a_reconcile_in_kube_rs_are_no_errors(level_and_text):
+    assert not read("2026-01-01T00:00:00Z  " + level_and_text.format(RUST_SPAN))
 
 
 @pytest.mark.parametrize(("level", "count"), [("ERROR", 1), ("INFO", 0)])
@@ -108,7 +174,7 @@ def test_a_later_write_shows_a_recovery_only_for_its_object(later, is_failing):
 
 
 def test_one_terminal_error_is_enough_and_conflicts_are_normal():
-    assert find([0], text="terminal error: no such size")
+    assert find([0], text="terminal error: no such size", delay_s=inf)
     assert not find(back_off(10), text='Operation cannot be fulfilled on books "a": the object has been modified')
 
 
