@@ -24,6 +24,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.children import start_command
+from kubeproof.conformance.run.credentials import conceal_output
 
 
 class NotInstalled(Exception):
@@ -116,7 +117,7 @@ def run_installer(command: Sequence[str], folder: Path | None = None) -> None:
     with start_command(command, cwd=folder, stdin=nothing, stdout=nothing, stderr=subprocess.PIPE) as process:
         _, stderr = process.communicate()
     if process.returncode != 0:
-        lines = [line.strip() for line in stderr.decode(errors="replace").splitlines() if line.strip()]
+        lines = [line.strip() for line in conceal_output(stderr.decode(errors="replace")).splitlines() if line.strip()]
         pip_errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]  # pip adds hints after them
         cargo_errors = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")][:1]  # its causes follow
         reasons = pip_errors or cargo_errors or lines or [f"{command[0]} exited with code {process.returncode}"]

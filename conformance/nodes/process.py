@@ -18,6 +18,7 @@ from contextlib import suppress
 from typing import IO
 
 from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -182,4 +183,4 @@ def _pick_error_line(stderr: bytes) -> str:
 
 def format_line(line: bytes | bytearray) -> str:
     """Format a line for people, shortened if it is long."""
-    return shortened(bytes(line[:READ_BYTES]).decode(errors="replace").strip())
+    return shortened(conceal_output(bytes(line[:READ_BYTES]).decode(errors="replace")).strip())

@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Optional, TypeVar
 
 from msgspec import Meta, Struct, field, json
 
+from kubeproof.conformance.run.credentials import conceal_output
+
 VERSION = 1
 STANDARD_EVENTS = ("campaign", "heartbeat", "propose", "restart")
 """node.py defines their meaning."""
@@ -184,6 +186,7 @@ class Stepped(_Line):
     def __post_init__(self) -> None:
         self.sends = self.sends or ()
         self.between = self.between or ()
+        self.panic = self.panic and conceal_output(self.panic)
 
 
 Response = Greeting | Begun | Restored | Situation | Stepped

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 
 from kubeproof.conformance.run.children import start_command
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
@@ -51,7 +52,7 @@ def run_fault_command(
             raise
         if shell.returncode:
             log.seek(0)
-            last = log.read().decode(errors="replace").strip().rpartition("\n")[2] or "it has printed nothing"
+            last = conceal_output(log.read().decode(errors="replace")).strip().rpartition("\n")[2] or "it has printed nothing"
             raise InvalidInput(option, None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
 
 

@@ -165,6 +165,66 @@ def write_unexplained_write(markers):
     yield "check audit.log snapshot.yaml --jobs 1", VIOLATED
 
 
+# ---- what other programs print
+
+
+def draw_panic(markers):
+    """Return the last words of a program. Some are so long that shortening them cuts the password off from its host."""
+    forms = ("postgres://kine:%s@db/state", "mysql://kine:a@%s@db", "kine:%s@tcp(db:3306)/state", "host=db password=%s")
+    return f"panic: {markers.choice(('', 'x' * 460))} cannot open {forms[markers.number % len(forms)] % markers.draw_word()}"
+
+
+def make_header(system, **options):
+    return {"kubeproof": "run", "version": 1, "system": system, "options": options}
+
+
+@declare
+def write_panics(markers):
+    panic = {"action": "panic", "actor": "1", "time_ms": 1, "args": {"reason": draw_panic(markers)}}
+    save("store.ndjson", make_header("etcd"), panic)
+    yield "check store.ndjson", VIOLATED
+    yield "replay store.ndjson", VIOLATED
+    yield from read_run("store.ndjson", VIOLATED)
+    state = {"term": 0, "vote": "", "commit": 0, "role": "StateFollower", "last_index": 0, "voters": [], "voters_outgoing": []}
+    save("raft.ndjson", make_header("raft"), {"action": "start", "actor": "1", "time_ms": 0, "state": state}, panic)
+    yield from read_run("raft.ndjson", VIOLATED)
+    save("facts.ndjson", {"fact": "panic", "node": "1", "reason": draw_panic(markers)})
+    yield "report facts.ndjson", VIOLATED
+
+
+@declare
+def write_errors_of_a_store(markers):
+    error = {"code": 3, "name": "InvalidArgument", "msg": draw_panic(markers)}
+    request = {"op": "Range", "req": {"key": "a"}}
+    save("answers.ndjson", {"meta": {"server": "3.6.14", "operations": 1}}, {"i": 0, **request, "err": error})
+    yield "report answers.ndjson", VIOLATED
+    events = [{"action": "invoke", "args": request}, {"action": "return", "args": {"err": error}}]
+    save("store.ndjson", make_header("etcd"), *({"actor": "c1", "time_ms": 1} | event for event in events))
+    yield from read_run("store.ndjson", ANY_VERDICT)
+
+
+@declare
+def write_errors_of_an_api_server(markers):
+    value = markers.draw_secret()
+    failures = [audit(second, "update", store(value, 10), code=500, message=draw_panic(markers)) for second in range(2, 9)]
+    save("audit.log", audit(1, "create", store(value, 10), value), *failures)
+    yield "report audit.log", ANY_VERDICT
+
+
+@declare
+def write_crashing_programs(markers):
+    Path("crash").write_text(f"#!/bin/sh\necho '{draw_panic(markers)}' >&2\nexit 2\n")
+    Path("crash").chmod(0o700)
+    yield "explore raft --node ./crash --jobs 1", INVALID
+    yield "conform elector --jobs 1 --out out/logs -- ./crash", {2, 3}
+    yield "conform scheduler --jobs 1 --out out/logs -- ./crash", {2, 3}
+    save("plan.yaml", {"steps": [{"create": markers.draw_secret()}]})
+    yield "operator plan.yaml --jobs 1 --out out/logs -- ./crash", {2, 3}
+    yield "operator plan.yaml --jobs 1 --stub 5432=./crash -- ./crash", {2, 3}
+    if shutil.which("etcd"):
+        yield "conform apiserver --out out/logs -- ./crash", {2, 3}
+
+
 # ---- manifests
 
 

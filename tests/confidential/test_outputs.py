@@ -30,7 +30,6 @@ WITHOUT_OBJECTS = {
     "spec",
 }
 EXEMPT = {
-    "conform": "it describes objects with the code of `operator` and `check`, and the manual lists the Runs with `--object`",
     "record": "the manual lists its files, and its own tests cover the fields that it omits",
 }
 
@@ -38,7 +37,8 @@ EXEMPT = {
 def list_formats(line):
     """Return a command line once for text and all files, and once for JSON, as far as the command has them."""
     name, *words = shlex.split(line)
-    options = set() if "--describe" in words else {option for parameter in cli.commands[name].params for option in parameter.opts}
+    command = cli.commands[name].commands[words[0]] if name == "conform" else cli.commands[name]
+    options = set() if "--describe" in words else {option for parameter in command.params for option in parameter.opts}
     end = words.index("--") if "--" in words else len(words)
     formats = [[*(f"{option}=out/{file}" for option, file in FILES.items() if option in options), *options & {"--verbose"}]]
     if "--json" in options:

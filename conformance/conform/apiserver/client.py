@@ -20,6 +20,7 @@ from kubeproof.conformance.conform.apiserver.resources import Resource
 from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import PATCHES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -137,6 +138,7 @@ class Client:
         ended = journal.read_clock()
         status = {"code": code}
         if code >= 400:
+            body = conceal_status(body)
             status |= {key: body[key] for key in ("reason", "message", "details") if key in body}
         outcome = {"responseStatus": status, "responseObject": body, "stageTimestamp": journal.format_time(ended)}
         journal.entries[index] = replace(pending, ended=ended, args=pending.args | outcome)
@@ -185,7 +187,13 @@ class Client:
 
 def make_status(message: str) -> Object:
     """Return the body for a failure that the server has not described."""
-    return {"kind": "Status", "status": "Failure", "message": shortened(message)}
+    return {"kind": "Status", "status": "Failure", "message": shortened(conceal_output(message))}
+
+
+def conceal_status(body: Object) -> Object:
+    """Return an error response without credentials. The server may pass on an error of its store, with the store's address."""
+    message = body.get("message")
+    return body | {"message": conceal_output(message)} if isinstance(message, str) else body
 
 
 def read_version(value: Any) -> int:

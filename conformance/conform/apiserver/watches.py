@@ -16,6 +16,7 @@ from kubeproof.conformance.conform.apiserver.client import (
     Client,
     Request,
     Response,
+    conceal_status,
     list_items,
     make_status,
     read_version,
@@ -135,6 +136,8 @@ class Watch:
         value = at(event, "object")
         if not isinstance(value, dict):
             raise ValueError("expected a watch event with an object")
+        if event.get("type") == "ERROR":
+            value = conceal_status(value)
         with self._lock:
             if self.ended.is_set():
                 return

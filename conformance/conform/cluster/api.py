@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S
 from kubeproof.conformance.record.kubernetes.sender import Sender
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
@@ -76,5 +77,5 @@ class Api(Sender):
 def describe_response(response: Response) -> str:
     """Describe a failure in one line."""
     if response.code == NO_RESPONSE:
-        return message_of(response)
-    return f"status {response.code}: {message_of(response):.300}"
+        return conceal_output(message_of(response))
+    return f"status {response.code}: {conceal_output(message_of(response)):.300}"

@@ -21,6 +21,7 @@ from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.replacement import BINDER, NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.harness.steps import describe_step, list_requests
 from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
@@ -183,6 +184,6 @@ def require_valid_objects(case: Case) -> None:
         if not problem and step.verb == "create" and not step.is_optional:
             [response] = map(reference.read, list_requests(step, reference))
             if response.code == HTTPStatus.UNPROCESSABLE_ENTITY:
-                problem = message_of(response)
+                problem = conceal_output(message_of(response))
         if problem:
             raise InvalidInput(case.name, None, f"expected a valid object in the step `{describe_step(step)}`: {problem}")

@@ -9,6 +9,7 @@ from http import HTTPStatus
 from kubeproof.conformance.conform.cluster.api import Api, add_type, describe_response, get_resource
 from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.operators.harness.inputs import Step
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, condition, items, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create, get
@@ -67,7 +68,7 @@ def _quote_refusal(subject: Object, report: Object) -> str:
     message = str(report.get("message"))
     if not POLICIES.search(message):
         return ""
-    return f"the cluster refuses a write for the {subject['kind']} {name(subject)}: {message:.300}"
+    return f"the cluster refuses a write for the {subject['kind']} {name(subject)}: {conceal_output(message):.300}"
 
 
 def _list_templates(owner: Object) -> Iterator[tuple[str, Object]]:

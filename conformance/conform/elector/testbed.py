@@ -12,6 +12,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.conform.elector.locks import DURATION, RESOURCES, LockFormat, read_spec, recognise_lock
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Action, Arguments, Event, Record, Timers
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
@@ -75,7 +76,7 @@ class Testbed:
 
     def note_output(self, actor: str, line: str) -> None:
         """Keep a line that a driver has printed."""
-        self.output.append(f"{self._loop.time() - self._started:5.1f} s  {actor}  {line}")
+        self.output.append(f"{self._loop.time() - self._started:5.1f} s  {actor}  {conceal_output(line)}")
 
     async def wait(self, condition: Callable[[], object], timeout_s: float) -> bool:
         """Wait until a condition holds after some event, but not for longer than a time. Return whether it holds."""

@@ -50,7 +50,7 @@ def write_report(run: Run, group: FailureGroup, program: str, baseline: str | No
     parts = [f"# {program} violates `{group.property}`", "## What happened?", _fence("text", [group.effect, *group.also])]
     parts += ["The steps, with the writes of the component:", _fence("text", group.writes)]
     if errors:
-        parts += ["The errors that it got or logged:", _fence("text", dict.fromkeys(errors))]
+        parts += ["The errors that it got or logged:", _fence("text", dict.fromkeys(map(run.record.conceal, errors)))]
     parts += ["## What did you expect to happen?", expected, "## How can we reproduce it?"]
     if group.fault:
         parts.append(f"Besides the steps, it needs this: {group.fault}.")

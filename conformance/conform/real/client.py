@@ -16,6 +16,7 @@ from urllib3.exceptions import HTTPError
 
 from kubeproof.conformance.conform.real.requests import RESOURCES, get_path
 from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
@@ -52,7 +53,8 @@ class Client:
         """Send a request that has to succeed, and return the body of its response."""
         response = self.send(method, path, body, content_type)
         if response.code >= 400:
-            raise Inconclusive(f"{API_SERVER} rejects {method} {path}: {fields.at(response.body, 'message') or response.code}")
+            problem = conceal_output(str(fields.at(response.body, "message") or response.code))
+            raise Inconclusive(f"{API_SERVER} rejects {method} {path}: {problem}")
         value: Object = response.body
         return value
 

@@ -25,6 +25,7 @@ from kubeproof.conformance.conform.real.client import API_SERVER, Client
 from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.orphans import signal_group
@@ -99,7 +100,7 @@ class Process:
     def require_running(self) -> None:
         """Raise Inconclusive if the process has exited."""
         if self.popen.poll() is not None:
-            lines = self._log.read_text(errors="replace").strip().splitlines() or ["its log is empty"]
+            lines = conceal_output(self._log.read_text(errors="replace")).strip().splitlines() or ["its log is empty"]
             raise Inconclusive(f"{self._executable} has exited with code {self.popen.returncode}: {lines[-1]}")
 
     def send_signal(self, number: int) -> None:

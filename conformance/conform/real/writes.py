@@ -29,6 +29,7 @@ from kubeproof.conformance.conform.real.requests import (
     summarize,
 )
 from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted, wait_for
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER
@@ -127,14 +128,14 @@ class Writes:
         """Raise Refuted if a write has another outcome than in the Run."""
         write = f"the request of {expected.sender} to {find_target(expected.method, expected.path)}"
         if response.code >= 500:
-            raise Inconclusive(f"{write} has failed with {response.code}: {fields.at(response.body, 'message')}")
+            raise Inconclusive(conceal_output(f"{write} has failed with {response.code}: {fields.at(response.body, 'message')}"))
         if not expected.changed:
             if is_step(before, after):
                 raise Refuted(f"{write} takes effect, although it has none in the counterexample")
         elif response.code >= 400:
             # The model has no versions for writes that are no steps. Without those, there might be no conflict.
             is_doubtful = response.code == 409 and target.verb == UPDATE and target.path in self._bookkeeping
-            problem = f"{write} is rejected with {response.code}: {fields.at(response.body, 'message')}"
+            problem = conceal_output(f"{write} is rejected with {response.code}: {fields.at(response.body, 'message')}")
             raise Inconclusive(problem) if is_doubtful else Refuted(problem)
         elif difference := self._find_difference(expected.object, after, target):
             # An update was chosen by its outcome at that time, so the component may still have another one that fits.

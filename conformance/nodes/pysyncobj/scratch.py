@@ -24,6 +24,7 @@ from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
 from kubeproof.conformance.nodes.narration import format_briefly
 from kubeproof.conformance.nodes.node import Answer, Event, Node, Sent
 from kubeproof.conformance.nodes.pysyncobj.process import Settings
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.verdict import InvalidInput
 
 PROCESS = "kubeproof.conformance.nodes.pysyncobj.scratch_process"
@@ -96,7 +97,7 @@ def _run_in_fresh_process(
         raise InvalidInput(name, None, f"takes more than {TIMEOUT_S:g} s to replay a path from scratch") from error
     except subprocess.CalledProcessError as error:
         last = (error.stderr.decode(errors="replace").strip().splitlines() or ["nothing"])[-1]
-        raise InvalidInput(name, None, f"cannot replay a path from scratch: {last}") from error
+        raise InvalidInput(name, None, f"cannot replay a path from scratch: {conceal_output(last)}") from error
     results: list[list[ReplayedStep]] = pickle.loads(process.stdout)
     return results
 

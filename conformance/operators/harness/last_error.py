@@ -11,6 +11,8 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 
+from kubeproof.conformance.run.credentials import conceal_output
+
 SHOWN_MAX = 400
 GO_CRASH = ("panic:", "fatal error:")
 TRACEBACK = "Traceback (most recent call last):"
@@ -71,4 +73,4 @@ def _drop_fields(line: str) -> str:
 
 
 def _shorten(line: str) -> str:
-    return " ".join(line.split())[:SHOWN_MAX]
+    return " ".join(conceal_output(line).split())[:SHOWN_MAX]

@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_watch_request
@@ -371,4 +372,4 @@ class Stream:
 
 
 def _convert_rpc_error(error: Any) -> Failed:
-    return Failed(error.code().value[0], error.details() or "")
+    return Failed(error.code().value[0], conceal_output(error.details() or ""))

@@ -24,6 +24,7 @@ from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
 from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, read_etcd_version
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.names import join_names
@@ -124,7 +125,7 @@ def _keep_log(failure: Failure, out: str) -> str:
         try:
             descriptor, path = tempfile.mkstemp(".log", f"etcd-{failure.member}-", folder)
             os.close(descriptor)
-            Path(path).write_bytes(failure.log)
+            Path(path).write_text(conceal_output(failure.log.decode(errors="replace")), "utf-8")
         except OSError as error:
             problem = error.strerror or str(error)
         else:

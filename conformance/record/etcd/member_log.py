@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from threading import Lock, Thread
 
+from kubeproof.conformance.run.credentials import conceal_output
+
 MESSAGE_LENGTH_MAX = 500
 _FILLER = b"\0"
 _FATAL = re.compile(r'fatal error: |SIG[A-Z]+: |\{"level":"(fatal|panic)"|\S+ \S+ C \| ')
@@ -87,7 +89,7 @@ def find_last_words(log: str) -> str:
     """Return the line that says why a process has exited. Go prints its stacks and registers after that line."""
     lines = [line for line in log.splitlines() if line.strip()]
     causes = [line for line in lines if line.startswith("panic: ")] or [line for line in lines if _FATAL.match(line)]
-    return _extract_message((causes or lines[-1:] or ["its log is empty"])[0])[:MESSAGE_LENGTH_MAX]
+    return conceal_output(_extract_message((causes or lines[-1:] or ["its log is empty"])[0]))[:MESSAGE_LENGTH_MAX]
 
 
 def _extract_message(line: str) -> str:

@@ -21,6 +21,7 @@ from urllib3 import BaseHTTPResponse, Retry
 from urllib3.exceptions import InvalidHeader
 
 from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, stream_lines
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT, OF_LEASES, OF_PODS, reduce_object
@@ -83,7 +84,7 @@ class Rejected(Exception):
     """A server has responded with an error, and may have asked the client to wait."""
 
     def __init__(self, status: _Status) -> None:
-        detail = f": {status.message[:500]}" if status.message else ""
+        detail = f": {conceal_output(status.message)[:500]}" if status.message else ""
         super().__init__(f"status {status.code}{detail}")
         self.code = status.code
         self.wait_s = (status.details or _Details()).retry_after_seconds
@@ -228,7 +229,7 @@ class Stream:
             raise
         if event.type == "ERROR":
             status = msgspec.convert(event.object, _Status)
-            shown = {"kind": "Status", "code": status.code, "message": status.message[:500]}
+            shown = {"kind": "Status", "code": status.code, "message": conceal_output(status.message)[:500]}
             self._write("EVENT", {"watch": self._watches, "type": event.type, "object": shown})
             raise Rejected(status)
         before = self._version

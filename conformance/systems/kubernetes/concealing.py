@@ -1,7 +1,7 @@
 """Hides the confidential values in the events of a Run, before they are printed, exported or drawn.
 
-A Run may hold such values, as that of `kubeproof serve --keep-values` does. Only the Runs of Kubernetes and of its store are
-changed: in any other system, a field called `command` or `token` is what the reader wants to see.
+A Run may hold such values, as that of `kubeproof serve --keep-values` does. In a Run that is neither of Kubernetes nor of its
+store, only the texts of errors are changed: a field called `command` or `token` is what the reader wants to see there.
 """
 
 from __future__ import annotations
@@ -13,16 +13,19 @@ from typing import Any
 
 from msgspec import structs
 
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 
 SYSTEMS = ("apiserver", "kubernetes", "manifests", "failover")
 STORES = ("etcd",)
+ERRORS = ("reason", "err", "error", "unknown")
 
 
 def conceal_events(system: str, events: Sequence[Event]) -> list[Event]:
     """Return the events of a Run of this system without confidential values."""
+    events = [structs.replace(event, args=_conceal_errors(event.args)) for event in events]
     if system in STORES:
         hide = Concealer().hide
         return [structs.replace(event, args=replace_stored_objects(event.args, hide)) for event in events]
@@ -33,6 +36,17 @@ def conceal_events(system: str, events: Sequence[Event]) -> list[Event]:
         structs.replace(event, args=event.args and {name: _conceal(name, value, concealer) for name, value in event.args.items()})
         for event in events
     ]
+
+
+def _conceal_errors(args: dict[str, Any] | None) -> dict[str, Any] | None:
+    """Hide the credentials in the arguments with the text of a panic or an error, which the Run of any system may have."""
+
+    def conceal(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {name: conceal_output(text) if isinstance(text, str) else text for name, text in value.items()}
+        return conceal_output(value) if isinstance(value, str) else value
+
+    return args and {name: conceal(value) if name in ERRORS else value for name, value in args.items()}
 
 
 def _conceal(name: str, value: Any, concealer: Concealer) -> Any:

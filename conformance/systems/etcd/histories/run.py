@@ -15,6 +15,7 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.ndjson import explain_validation_error
@@ -162,7 +163,7 @@ class _Reader:
 
     def _report_exit(self, member: str, last_message: object, line: int) -> None:
         self._members[line] = member
-        quote = f": {shortened(str(last_message))}" if last_message else ""
+        quote = f": {shortened(conceal_output(str(last_message)))}" if last_message else ""
         # It has no kind, so that it cannot be accepted: that would hide every other panic.
         self._add_violation("members_run", line, f"{member} has exited by itself{quote}", kind="")
 

@@ -11,6 +11,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct
 
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.raft.trace.raft_events import Natural
 
 Id = str | int
@@ -215,6 +216,9 @@ class Panic(_Fact, tag="panic", kw_only=True):
     """A node finds its own state impossible."""
 
     reason: str = ""
+
+    def __post_init__(self) -> None:
+        self.reason = conceal_output(self.reason)
 
 
 class Send(_Fact, tag="send", kw_only=True):

@@ -14,6 +14,8 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
+from kubeproof.conformance.run.credentials import conceal_output
+
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 Hex = Annotated[str, Meta(pattern="^([0-9a-f][0-9a-f])*$")]
 
@@ -251,6 +253,9 @@ class ReadServed(RaftEvent, tag="read_served", kw_only=True):
 
 class PanicArgs(_Strict, kw_only=True):
     reason: str
+
+    def __post_init__(self) -> None:
+        self.reason = conceal_output(self.reason)
 
 
 class Panic(RaftEvent, tag="panic", kw_only=True):

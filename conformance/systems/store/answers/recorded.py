@@ -33,6 +33,8 @@ from typing import Annotated, Literal
 from msgspec import Meta, Raw, Struct
 from msgspec.json import encode
 
+from kubeproof.conformance.run.credentials import conceal_output
+
 Integer = Annotated[int, Meta(ge=-(2**63), le=2**63 - 1)]
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 Enum = Annotated[int, Meta(ge=-(2**31), le=2**31 - 1)]
@@ -86,6 +88,9 @@ class Error(_Message):
     code: Natural
     msg: str
     name: str = ""
+
+    def __post_init__(self) -> None:
+        self.msg = conceal_output(self.msg)
 
 
 # ---- requests

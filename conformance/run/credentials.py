@@ -1,0 +1,54 @@
+"""Recognizes credentials by their names, and in free text by their form.
+
+A program that fails often prints what it was connecting to. So each text of a foreign program, such as a panic, an error response
+or its last line of output, passes through `conceal_output` where it is read. That must precede any shortening, which could cut
+off the end by which a password is recognized. systems/kubernetes/objects/credentials.py adds what only Kubernetes prints.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from functools import partial
+
+NAME_END = (
+    r"(?i:pass(?:word|wd|phrase)|token|authorization|connection[-_]?string|key-data|tls\.key"
+    r"|(?:client|shared|signing|encryption)[-_]?secret"
+    r"|(?:api|access|account|auth|certificate|encryption|license|master|private|secret|signing)[-_]?key)"
+)
+"""The end of a name such as `adminPassword`. `tokenPath`, `secretName` and `key` only refer to a credential."""
+_PRIVATE_KEY = r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)"
+_PASSWORD_OF_URL = r"""://[^\s/:@]*+:([^\s/@]++(?:@[^\s/@"',]+)*)(?=@)"""  # Go ends it at the last @.
+UNMISTAKABLE = f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}"
+_FORMS = (
+    UNMISTAKABLE,
+    r":(?!//)([^\s:]{1,200}?)(?=@(?:tcp|unix)\()",  # the address of a database in Go's driver for MySQL, which kine uses
+    r"(?<![\w-])(eyJ[\w-]{8,}+\.[\w-]++\.[\w-]*)",  # a JSON Web Token
+    r"\bK10[0-9a-f]{64}::([^\s\"'\\]++)",  # the token with which a node joins k3s or RKE2
+    r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
+    r"https?://([^\s/:@?#]++)(?=@)",  # Code hosts take a token in place of the user.
+    r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
+    rf"""{NAME_END}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
+    rf"""{NAME_END}=([^\s"'\\&]++)""",
+    rf"(?m:^) *+[\w.-]{{0,60}}{NAME_END} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
+)
+CREDENTIAL = "|".join(_FORMS)
+"""Each form ends with one group, which is the credential. It is compiled on its first use, which takes milliseconds."""
+_PLACEHOLDER = re.compile(r"<hidden(?: \d+)?>")
+
+
+def conceal_output(text: str) -> str:
+    """Return what a foreign program has printed or responded, without credentials."""
+    return text and replace_forms(CREDENTIAL, text, lambda _: "<hidden>")
+
+
+def replace_forms(forms: str, text: str, replace: Callable[[str], str]) -> str:
+    """Return a text with each credential replaced that `forms` finds, which is CREDENTIAL or UNMISTAKABLE."""
+    return re.sub(forms, partial(_replace_group, replace), text)
+
+
+def _replace_group(replace: Callable[[str], str], found: re.Match[str]) -> str:
+    assert found.lastindex
+    credential = found[found.lastindex]
+    is_placeholder = _PLACEHOLDER.match(found.string, found.start(found.lastindex))
+    return found[0] if is_placeholder else found[0].removesuffix(credential) + replace(credential)
