@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 import yaml
 
-from kubeproof.impl.apiserver.errors import ApiError
+from kubeproof.impl.apiserver.errors import too_large
 from kubeproof.impl.apiserver.messages import Response
 
 Message = MutableMapping[str, Any]
@@ -35,7 +35,7 @@ async def read_request_body(receive: Receive) -> bytes:
             raise ConnectionError
         body += message.get("body", b"")
         if len(body) > BODY_MAX:
-            raise ApiError(413, "RequestEntityTooLarge", f"Request entity too large: limit is {BODY_MAX}")
+            raise too_large(f"limit is {BODY_MAX}")
         if not message.get("more_body"):
             return bytes(body)
 

@@ -4,8 +4,9 @@ It differs from kube-apiserver in these ways, and in those of unimplemented.py:
 
 - There are no alpha and beta versions, no priority and fairness, no metrics, no audit log, and no `attach`, `port-forward` or
   `proxy`. The only response in protobuf is that of `/openapi/v2`.
-- A request body has at most 3 MiB and 200 levels. A watch lasts 30 minutes by default. History is compacted after 5 to 10
-  minutes.
+- A request body, and what a JSON patch makes of an object, has at most 200 levels instead of 10,000.
+- The limit of 1.5 MiB for a stored object applies to its JSON, and a larger one is not tried again without its `managedFields`.
+- A watch lasts 30 minutes by default. History is compacted after 5 to 10 minutes.
 - Only `envtest` accepts client certificates and anonymous requests. There is no Node authorizer, and there are no
   `system:controller:*` roles and no Pod Security exemptions.
 - A new role or CustomResourceDefinition takes effect immediately.

@@ -140,6 +140,11 @@ def method_not_allowed() -> ApiError:
     return ApiError(405, "MethodNotAllowed", "the server does not allow this method on the requested resource")
 
 
+def too_large(message: str) -> ApiError:
+    """The request exceeds a limit of size."""
+    return ApiError(413, "RequestEntityTooLarge", f"Request entity too large: {message}")
+
+
 def internal_error(message: str) -> ApiError:
     """The server cannot do what is asked, for a reason that is not in the request."""
     return ApiError(500, "InternalError", f"Internal error occurred: {message}", causes=[Cause("", "", message)])

@@ -30,7 +30,7 @@ from kubeproof.impl.apiserver.representation import Representation
 from kubeproof.impl.apiserver.routes import require_route, verb_of
 from kubeproof.impl.apiserver.schema import encode
 from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
-from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.apiserver.storage import ObjectTooLarge, Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.apiserver.users import ADMIN, MASTERS, User
 from kubeproof.impl.apiserver.watch import Watch
@@ -102,6 +102,8 @@ class ApiServer:
                 context.warnings.append(deprecation)
             code, body = yield from self._answered(request, target, context)
             return Response(code, body, _distinct(context.warnings), awaited_version=context.awaited_version)
+        except ObjectTooLarge as error:
+            return Response(500, ApiError(500, "", str(error)).status(), _distinct(context.warnings))
         except ApiError as error:
             headers = {"Retry-After": str(error.retry_after)} if error.retry_after else {}
             awaited = error.version if isinstance(error, TooEarly) else 0

@@ -106,7 +106,7 @@ class Values:
                 and not LABELS.search(keys[1])
             ):
                 keys = (keys[0], "env")  # a parameter such as {name: API_KEY, value: ...}
-            return _map_members(value, lambda key, child: self._conceal_member(kind, keys, key, child))
+            return _map_members(value, partial(self._conceal_member, kind, keys))
         if isinstance(value, list):
             return [self._conceal(child, keys, is_item=True, is_secret=is_secret) for child in value]
         if isinstance(value, str):

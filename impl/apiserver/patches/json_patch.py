@@ -11,12 +11,15 @@ import json
 import re
 from typing import Any
 
-from kubeproof.impl.apiserver.errors import ApiError, bad_request
+from kubeproof.impl.apiserver.errors import ApiError, bad_request, too_large
 from kubeproof.impl.apiserver.patches.go_json import go_json
+from kubeproof.impl.apiserver.schema import TOO_DEEP, is_too_deep
 
 OPERATIONS_MAX = 10_000
+COPIED_MAX = 3 * 1024 * 1024
+"""The bytes that all `copy` operations of a patch may add, as each can double the object (apiserver, pkg/server/config.go)."""
 REJECTED = "the server rejected our request due to an error in our request"
-STRING = re.compile(r'"(?:[^"\\]|\\.)*"')
+STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"')
 INDEX = re.compile(r"[+-]?[0-9]+")
 
 
@@ -32,15 +35,11 @@ def json_patched(value: Any, body: str) -> Any:
     if not isinstance(operations, list) or any(not isinstance(each, dict | None) for each in operations):
         raise bad_request("error decoding patch: expected a list of operations")
     if len(operations) > OPERATIONS_MAX:
-        message = f"The allowed maximum operations in a JSON patch is {OPERATIONS_MAX}, got {len(operations)}"
-        raise ApiError(413, "RequestEntityTooLarge", message)
-    document = _verbatim(go_json(value))
+        raise too_large(f"The allowed maximum operations in a JSON patch is {OPERATIONS_MAX}, got {len(operations)}")
     try:
-        for operation in operations:
-            document = _applied(document, operation or {})
+        return _value(_apply_all(_verbatim(go_json(value)), operations))
     except DoesNotApply as error:
         raise ApiError(422, "Invalid", REJECTED) from error  # Kubernetes does not say why
-    return _value(document)
 
 
 def operation_problems(operations: Any) -> list[str]:
@@ -83,7 +82,20 @@ def _text(operation: dict[str, Any], member: str) -> str:
     return text
 
 
-def _applied(document: Any, operation: dict[str, Any]) -> Any:
+def _apply_all(document: Any, operations: list[Any]) -> Any:
+    """The document after all operations. Each of them may nest it more deeply than the patch itself is."""
+    copier = _Copier()
+    try:
+        for operation in operations:
+            document = _applied(document, operation or {}, copier)
+    except RecursionError:
+        raise DoesNotApply(TOO_DEEP) from None
+    if is_too_deep(document):
+        raise DoesNotApply(TOO_DEEP)
+    return document
+
+
+def _applied(document: Any, operation: dict[str, Any], copier: _Copier) -> Any:
     """The document after one operation."""
     name, value = _value(operation.get("op")), operation.get("value")
     if name not in ("add", "copy", "move", "remove", "replace", "test"):
@@ -94,7 +106,7 @@ def _applied(document: Any, operation: dict[str, Any]) -> Any:
         if name == "move":
             _remove(place, key)
         else:
-            value = _copied(value)
+            value = copier.copy(value)
     path = _text(operation, "path")
     if not path and name in ("replace", "test"):
         return _replaced_or_tested(document, name, value)
@@ -159,7 +171,29 @@ def _remove(place: Any, key: str) -> None:
     del place[_index(place, key) if isinstance(place, list) else key]
 
 
-def _copied(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {key: _copied(each) for key, each in value.items()}
-    return [_copied(each) for each in value] if isinstance(value, list) else value
+class _Copier:
+    """Copies values for one patch, and counts the bytes of their JSON."""
+
+    def __init__(self) -> None:
+        self._size = 0
+
+    def copy(self, verbatim: Any) -> Any:
+        if verbatim is None:
+            return None
+        text = _write(verbatim)
+        self._size += len(text.encode(errors="replace"))
+        if self._size > COPIED_MAX:
+            raise DoesNotApply(
+                f"Unable to complete the copy, the accumulated size increase of copy is {self._size}, "
+                f"exceeding the limit {COPIED_MAX}"
+            )
+        return _verbatim(text)
+
+
+def _write(verbatim: Any) -> str:
+    """The text of a value of `_verbatim`, without spaces."""
+    if isinstance(verbatim, dict):
+        return "{" + ",".join([f"{go_json(key)}:{_write(each)}" for key, each in verbatim.items()]) + "}"
+    if isinstance(verbatim, list):
+        return f"[{','.join(map(_write, verbatim))}]"
+    return verbatim if isinstance(verbatim, str) else go_json(verbatim)

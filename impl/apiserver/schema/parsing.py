@@ -9,6 +9,7 @@ from typing import Any
 
 DEPTH_MAX = 200
 """Bodies that are nested deeper are rejected. The real server allows 10,000."""
+TOO_DEEP = "exceeded max depth"
 SURROGATE = re.compile("[\ud800-\udfff]")
 ESCAPED_SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
 
@@ -39,9 +40,9 @@ def parse(body: bytes) -> Any:
     try:
         value = DECODER.decode(text)
     except RecursionError:
-        raise ValueError("exceeded max depth") from None
-    if text.count("{") + text.count("[") > DEPTH_MAX and _is_too_deep(value):
-        raise ValueError("exceeded max depth")
+        raise ValueError(TOO_DEEP) from None
+    if is_too_deep(value, body):
+        raise ValueError(TOO_DEEP)
     return _without_surrogates(value) if ESCAPED_SURROGATE.search(text) else value
 
 
@@ -97,12 +98,23 @@ def _constant(name: str) -> None:
 DECODER = JSONDecoder(object_pairs_hook=_object, parse_float=_number, parse_constant=_constant)
 
 
-def _is_too_deep(value: Any) -> bool:
+def is_too_deep(value: Any, text: bytes | None = None) -> bool:
+    """Whether a value has more than DEPTH_MAX levels. Its JSON `text`, if that is at hand, usually spares the search."""
+    if text is not None and text.count(b"{") + text.count(b"[") <= DEPTH_MAX:
+        return False
     level = [value]
-    for _ in range(DEPTH_MAX):
-        children = [child for each in level for child in (each.values() if isinstance(each, dict) else each)]
-        level = [child for child in children if isinstance(child, dict | list)]
-    return bool(level)
+    for _ in range(DEPTH_MAX + 1):
+        containers = [each for each in level if isinstance(each, dict | list)]
+        if not containers:
+            return False
+        level = [child for each in containers for child in _list_children(each)]
+    return True
+
+
+def _list_children(value: dict[str, Any] | list[Any]) -> Iterable[Any]:
+    if isinstance(value, Repeated):
+        return [child for _, child in value.pairs]
+    return value.values() if isinstance(value, dict) else value
 
 
 def _without_surrogates(value: Any) -> Any:

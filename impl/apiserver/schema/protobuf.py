@@ -13,7 +13,7 @@ from functools import cache, lru_cache
 from struct import unpack
 from typing import Any
 
-from kubeproof.impl.apiserver.schema.parsing import parse
+from kubeproof.impl.apiserver.schema.parsing import TOO_DEEP, is_too_deep, parse
 from kubeproof.impl.apiserver.schema.types import Field, Type, type_named, type_of
 from kubeproof.impl.protobuf import as_data, as_integer, read_fields, read_varint
 
@@ -35,7 +35,13 @@ def parse_protobuf(body: bytes, api_version: str, kind: str) -> Any:
     type_ = type_of(api_version, kind)
     if type_ is None:
         raise ValueError(f'no kind "{kind}" is registered for version "{api_version}"')
-    return {"apiVersion": api_version, "kind": kind} | _value(envelope.get(2, b""), type_)
+    try:
+        value = _value(envelope.get(2, b""), type_)
+    except RecursionError:
+        raise ValueError(TOO_DEEP) from None
+    if kind == "CustomResourceDefinition" and is_too_deep(value):  # Its schema is the only type that contains itself.
+        raise ValueError(TOO_DEEP)
+    return {"apiVersion": api_version, "kind": kind} | value
 
 
 def _text(value: int | bytes) -> str:

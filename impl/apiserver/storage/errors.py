@@ -47,5 +47,9 @@ class Expired(StorageError):
     """The store has compacted the wanted version."""
 
 
+class ObjectTooLarge(StorageError):
+    """The store does not accept an object of this size. The argument is the error of etcd or of its client."""
+
+
 class TooLargeResourceVersion(StorageError):
     """The store has not reached the wanted version."""

@@ -16,6 +16,7 @@ from kubeproof.impl.apiserver.storage.errors import (
     Expired,
     InvalidVersion,
     NotFound,
+    ObjectTooLarge,
     PreconditionFailed,
     StorageError,
     TooLargeResourceVersion,
@@ -23,7 +24,7 @@ from kubeproof.impl.apiserver.storage.errors import (
 )
 from kubeproof.impl.apiserver.storage.objects import Object, decoded, encoded, parsed_version, prepared, version_of, with_version
 from kubeproof.impl.apiserver.storage.operation import Operation
-from kubeproof.impl.store.errors import ErrCompacted, ErrFutureRev
+from kubeproof.impl.store.errors import ErrCompacted, ErrFutureRev, ErrRequestTooLarge
 from kubeproof.impl.store.requests import (
     CompactionRequest,
     Compare,
@@ -36,9 +37,12 @@ from kubeproof.impl.store.requests import (
     TxnRequest,
     TxnResponse,
 )
+from kubeproof.impl.store.sizes import entry_bytes
 
 COMPACT_KEY = b"compact_rev_key"
 """The key at which the API servers of a cluster agree on who compacts (pkg/storage/etcd3/compact.go)."""
+SENT_MAX = 2 * 1024 * 1024
+"""The largest request that etcd's client sends at all (etcd, client/v3/options.go)."""
 
 
 class Preconditions(NamedTuple):
@@ -193,7 +197,13 @@ def _read(name: bytes) -> Operation[_Found]:
 def _if_unchanged(name: bytes, revision: int, write: RequestOp) -> Operation[TxnResponse]:
     """Write if the key was last changed at this revision (0: does not exist); else read it."""
     unchanged = Compare(target=CompareTarget.MOD, key=name, mod_revision=revision)
-    return cast(TxnResponse, (yield TxnRequest((unchanged,), (write,), (RangeRequest(name),))))
+    request = TxnRequest((unchanged,), (write,), (RangeRequest(name),))
+    try:
+        return cast(TxnResponse, (yield request))
+    except ErrRequestTooLarge as error:
+        size = entry_bytes(request)
+        unsent = f"rpc error: code = ResourceExhausted desc = trying to send message larger than max ({size} vs. {SENT_MAX})"
+        raise ObjectTooLarge(unsent if size > SENT_MAX else error.text) from None
 
 
 def _other(done: TxnResponse) -> _Found:

@@ -11,6 +11,8 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.impl.apiserver.schema import is_too_deep
+
 BASE64 = "base64"
 """The only field of the value that stands for a body which is no text, such as protobuf."""
 
@@ -19,9 +21,9 @@ def encode_trace_body(body: bytes) -> Any:
     """Return the first of JSON value, text and base64 from which `decode_trace_body` restores the same bytes."""
     try:
         value = msgspec.json.decode(body)
-        if decode_trace_body(value) == body:
+        if not is_too_deep(value, body) and decode_trace_body(value) == body:  # The readers of a trace recurse, too.
             return value
-    except ValueError:
+    except (ValueError, RecursionError):
         pass
     text = body.decode("utf-8", "replace")
     return text if text.encode() == body else {BASE64: b64encode(body).decode()}
