@@ -21,7 +21,7 @@ from functools import partial
 from pathlib import PurePath
 from typing import Any, BinaryIO, NamedTuple, cast
 
-from kubeproof.conformance.run.packed import Damaged, decompress_blocks
+from kubeproof.conformance.run.packed import Damaged, TooLarge, decompress_blocks, require_ordinary_ratio
 
 MAX_BYTES = 8 << 30
 """The size of all members when they are unpacked."""
@@ -47,16 +47,18 @@ _ERRORS = (
 )
 
 
-class TooLarge(Damaged):
-    """An archive exceeds a limit."""
-
-
 class _Budget:
     """What an archive and those within it have used of the limits. A member that is read twice counts once."""
 
     def __init__(self) -> None:
         self._sizes: dict[PurePath, int] = {}
         self._total = 0
+        self._packed = MAX_BYTES
+
+    def set_packed_size(self, size: int) -> None:
+        """Note the size of the outermost archive, which is known once it is listed. Raises TooLarge."""
+        self._packed = size
+        require_ordinary_ratio(size, self._total)
 
     def charge(self, path: PurePath, size: int) -> None:
         """Note that a member has at least this size. Raises TooLarge."""
@@ -68,6 +70,7 @@ class _Budget:
         total = self._total + size - (known or 0)
         if total > MAX_BYTES:
             raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
+        require_ordinary_ratio(self._packed, total)
         self._sizes[path] = size
         self._total = total
 
@@ -84,16 +87,16 @@ class _Copy:
         weakref.finalize(self, self.file.close)
         self.damage = ""
         self._blocks = blocks
-        self._size = 0
+        self.size = 0
         self._position = 0
 
     def fill(self, size: int) -> None:
         """Copy the stream up to this size, or to its end or its first damage."""
         self.file.seek(0, os.SEEK_END)
         try:
-            while self._size < size and (block := next(self._blocks, None)) is not None:
-                self._size += self.file.write(block)
-                if self._size > MAX_BYTES:
+            while self.size < size and (block := next(self._blocks, None)) is not None:
+                self.size += self.file.write(block)
+                if self.size > MAX_BYTES:
                     raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
         except TooLarge:
             raise
@@ -112,7 +115,7 @@ class _Copy:
     def read_tail(self) -> bytes:
         """Copy the whole stream, and return its last bytes."""
         self.fill(MAX_BYTES + 1)
-        self.seek(max(0, self._size - _MAX_READ_BYTES))
+        self.seek(max(0, self.size - _MAX_READ_BYTES))
         return self.read(_MAX_READ_BYTES)
 
     def seek(self, position: int) -> None:
@@ -150,6 +153,8 @@ class Archive:
                 self._list_tar()
         except _ERRORS as error:
             self.damage = f"expected whole {self.kind} data: {error}"
+        if outer is None:
+            self._budget.set_packed_size(self._copy.size)
         self.damage = self._copy.damage or self.damage
         if not self.files:
             raise Damaged(self.damage or f"expected files in the {self.kind} archive, found none")

@@ -37,7 +37,8 @@ from kubeproof.conformance.run.verdict import InvalidInput
 BLOCK_BYTES = 1 << 18
 # Without a limit, a line that never ends would fill the memory. Decoded JSON takes a multiple of its bytes.
 MAX_LINE_BYTES = 1 << 23
-MAX_TEXT_BYTES = 1 << 30
+# Reading a dump takes up to 22 times its size, and a runner of CI has about 7 GB.
+MAX_TEXT_BYTES = 1 << 28
 # The time after which a named pipe without a writer counts as empty, and the interval of checking the limits while waiting.
 WRITER_PATIENCE_S = 5.0
 _POLL_MS = 100
@@ -97,7 +98,7 @@ def read_ahead(path: str, chunks: Iterator[bytes]) -> Iterator[bytes]:
 
 def _require_size(path: str, size: int) -> None:
     if size > MAX_TEXT_BYTES:
-        raise InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text")
+        raise InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text", advice="omit what is not needed")
 
 
 class SeveralFiles(InvalidInput):

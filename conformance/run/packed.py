@@ -17,10 +17,24 @@ from typing import Any, BinaryIO, NamedTuple, Protocol, cast
 
 # Decompress zstd in small pieces: the output may be 30,000 times as large.
 _ZSTD_BYTES = 1 << 9
+RATIO_MAX = 500
+"""How many times its own size a file may unpack to. Otherwise a few kilobytes could keep a check busy for hours."""
+FREE_BYTES = 16 << 20
+"""The size up to which any ratio is accepted."""
 
 
 class Damaged(Exception):
     """The file is damaged or has unexpected contents; the message says what was expected."""
+
+
+class TooLarge(Damaged):
+    """A compressed file or an archive exceeds a limit."""
+
+
+def require_ordinary_ratio(packed: int, unpacked: int) -> None:
+    """Raise TooLarge if so few bytes have unpacked to so many."""
+    if unpacked > max(FREE_BYTES, RATIO_MAX * packed):
+        raise TooLarge(f"expected a file that unpacks to at most {RATIO_MAX} times its size; if you trust it, unpack it first")
 
 
 class Source(Protocol):
@@ -47,10 +61,28 @@ class _Compression(NamedTuple):
     contents: Callable[[BinaryIO, int], Iterator[bytes]]
 
 
+class _Counted:
+    """A source, with the number of bytes that were read from it."""
+
+    def __init__(self, source: Source) -> None:
+        self._source = source
+        self.size = 0
+
+    def read(self, size: int) -> bytes:
+        data = self._source.read(size)
+        self.size += len(data)
+        return data
+
+
 def _decompress(packing: _Compression, source: Source, size: int) -> Iterator[bytes]:
     """Yield the contents, and translate each library's errors for bad data into Damaged."""
+    counted = _Counted(source)
+    unpacked = 0
     try:
-        yield from packing.contents(cast(BinaryIO, source), size)
+        for block in packing.contents(cast(BinaryIO, counted), size):
+            unpacked += len(block)
+            require_ordinary_ratio(counted.size, unpacked)
+            yield block
     except (EOFError, zlib.error, lzma.LZMAError) as error:
         raise Damaged(f"expected whole {packing.name} data: {error}") from error
     except OSError as error:
@@ -82,7 +114,7 @@ def _read_zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
     decompressor, zstd_error = _import_zstd()
     frame = None
     block = bytearray()
-    while packed := file.read(size):
+    while packed := file.read(FREE_BYTES // RATIO_MAX):  # What is read ahead counts for the ratio.
         for at in range(0, len(packed), _ZSTD_BYTES):
             piece = packed[at : at + _ZSTD_BYTES]
             while piece:

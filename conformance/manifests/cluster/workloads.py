@@ -127,6 +127,10 @@ class Workload:
             wanted.append(self.limits[1])
         return int(max(*wanted, self.reset or 0))
 
+    def count_completions(self) -> int:
+        """Return the most pods that must succeed, which is 0 except for a Job."""
+        return int(max(value["spec"].get("completions", 0) for value in self.versions))
+
     def list_readiness_gates(self) -> list[str]:
         """Return the types of the conditions for which the pods of some version wait."""
         specs = [get_pod_template(version)["spec"] for version in self.versions]

@@ -118,9 +118,18 @@ def examine(scope: Scope, units: int, limits: Limits, reductions: Reductions, se
             checked = frozenset(list_applicable(scope))
             limit = f"{workload.ref} has more than {REPLICAS_MAX:,} pods, which is the limit: check it with fewer"
             return Examination(checked, unfinished=checked, limit=limit)
+    # Each completion is another state, so only an argument or an early violation can decide such a Job.
+    endless = [workload.ref for workload in scope.group.workloads if workload.count_completions() > REPLICAS_MAX]
+    if endless:
+        units = min(units, SHORT_EFFORT)
     if scope.detail:
-        return _InvariantExaminer(scope, units, limits, reductions).examine()
-    return _Examiner(scope, units, limits, reductions, services).examine()
+        found = _InvariantExaminer(scope, units, limits, reductions).examine()
+    else:
+        found = _Examiner(scope, units, limits, reductions, services).examine()
+    if endless and found.unfinished:
+        limit = f"{endless[0]} has more than {REPLICAS_MAX:,} completions, which is the limit: check it with fewer"
+        return replace(found, limit=limit)
+    return found
 
 
 def sample(scope: Scope, limits: Limits, reductions: Reductions) -> Examination:
