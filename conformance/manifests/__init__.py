@@ -28,5 +28,6 @@ or a drain that never finishes. `checking` is the entry point, and the work flow
    - `wiring` and `traffic` check what needs no search, and `failover_hazards` asks the model of failover.
 6. Report. `conclusions` merges the results into `outcomes`, whose `counterexamples` can be replayed.
    - `caveats`, `preferences` and `headroom` say what a pass rests on, and `unneeded` warns of acceptances that hide nothing.
+   - `demands` names what the user has asked for, and what neither a result nor the `ledger` of the reading has used.
    - `incidents/` turns the outcomes into explanations and suggested fixes, and `repairs/` these into edits of files.
 """

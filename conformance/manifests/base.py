@@ -66,7 +66,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
     explain_idle,
     list_changed,
     list_handed_over,
-    report_unmatched,
     select_for,
 )
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
@@ -131,7 +130,6 @@ class Base:
         self._paired: set[int] = set()
         self._unchanged: list[Rendering] = []
         self._changed: list[str] = []
-        self._applications: list[Application] = []
         self._untested: dict[str, list[str]] = {}
         """The test values that are not checked, by the reason."""
         self._forbids_removal = any(WITHDRAWN in entry.forbid for entry in current)
@@ -207,7 +205,6 @@ class Base:
             for entry in (*entries, settings):
                 self._rendered.pop(repr(entry), None)
             return self.find_changed(settings, limits, invariants)
-        self._applications += applications
         self.discovered = applications
         self._paired.update(map(id, olds))
         for found, rendering, matched in zip(map(sharing.apply, applications), renderings, olds, strict=True):
@@ -358,7 +355,6 @@ class Base:
         self,
         subject: str,
         accepted: Sequence[Acceptance],
-        invariants: Sequence[Invariant],
         idle: Sequence[Invariant],
         faults: Sequence[MachineFault],
         limits: Limits,
@@ -373,7 +369,6 @@ class Base:
         unpaired = [old.application for found in self._rendered.values() for old in found if id(old) not in self._paired]
         removed = {old.name: old for old in unpaired if old.name not in present and not old.part_of}
         account = Account(["compared_with_base"], gaps=[*self.gaps])
-        account.gaps += report_unmatched(invariants, self.invariants, self._applications)
         new_idle = list_changed(idle, self.invariants)
         details = BaseDetails(len(self._changed), len(self.checked), [*self.unchecked])
         details.not_modelled += [explain_idle(invariant, knows_deployed=True) for invariant in new_idle]

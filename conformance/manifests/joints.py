@@ -15,6 +15,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.discovery import name_some
+from kubeproof.conformance.manifests.ledger import record
 from kubeproof.conformance.manifests.reading import decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_objects
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import WITH_PODS
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.listings import may_list
@@ -106,6 +108,10 @@ def share_invariants(
             read = _select_read(cluster, invariant, is_new=is_new)
             if read is None:
                 continue
+            if is_new or any(each.member.is_changed for each in cluster):  # The others need not be decoded.
+                for each in cluster:
+                    if each.is_selected(invariant) and each.new:
+                        record(account_for_objects([invariant], each.new.objects))
             is_alone = len(read) == 1 and read[0].is_intact and read[0].is_selected(invariant)
             for each in cluster:
                 if each.member.new and not (is_alone and each in read):

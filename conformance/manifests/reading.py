@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, replace
 from kubeproof.conformance.manifests.accepted import (
     EXTERNAL,
     LEFT_OUT,
+    WITHDRAWN,
     Acceptance,
     parse_annotated,
     read_annotations,
@@ -32,6 +33,7 @@ from kubeproof.conformance.manifests.changing import (
 )
 from kubeproof.conformance.manifests.citing import WrittenField
 from kubeproof.conformance.manifests.cluster.needs import validate_needs
+from kubeproof.conformance.manifests.ledger import record, record_values
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.problem import Change
 from kubeproof.conformance.manifests.replacements import replace_by_hand, require_accepted
@@ -39,6 +41,8 @@ from kubeproof.conformance.manifests.review import Review, review
 from kubeproof.conformance.manifests.risks import Effect, Risk
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.slips import find_slips
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
@@ -60,6 +64,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_rep
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import choose_releases, list_reported_versions
 from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_objects, make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
     Assessment,
@@ -174,6 +179,9 @@ class Inputs:
             origins.setdefault(make_ref(manifest.value), manifest.origin)
             accepted += read_annotations(make_ref(manifest.value), manifest.origin, manifest.metadata.get("annotations"))
         assessment = assess(invariants, former, new, old, events, knows_deployed=knows_deployed)
+        record(account_for_objects(invariants, new, [ref.namespace for ref, _ in self.given]))
+        # What needs no search is the same in every event.
+        record(Account(used={make_demand(each, f"event {event}") for each in assessment.evaluated for event in each.events}))
         return replace(self, origins=origins, accepted=tuple(accepted), assessment=assessment)
 
     def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref], *, needs_delay: bool = False) -> str | None:
@@ -219,6 +227,7 @@ def read_inputs(
     old_decoder = Decoder(decoder.resources, is_strict=False, choice=former_choice)
     before = expand(old_decoder.decode_all(old_manifests, namespace), old_decoder, kinds)
     expansion = expand(decoder.decode_all(manifests, namespace), decoder, kinds)
+    _record_reading(decoder, expansion)
     deployer = deployer or _assume_deployer(decoder)
     if helm and deployer.tool == "helm" and deployer.applies_on_server is None:
         deployer = deployer._replace(applies_on_server=helm >= 4)
@@ -340,6 +349,14 @@ def read_inputs(
         former_choice=None if former_choice == choice else former_choice,
         lost=_find_lost(before, old_decoder, left_out, refs),
     )
+
+
+def _record_reading(decoder: Decoder, expansion: Expansion) -> None:
+    """Record the settings that some objects have used."""
+    record_values("namespace", {ref.namespace for ref, _ in decoder.given})
+    record_values("kinds", {f"{ref.kind}.{get_api_group(manifest)}" for ref, manifest in decoder.custom})
+    if any(found.kind.name == "HorizontalPodAutoscaler" for found in expansion.objects):  # A release may override it.
+        record(Account(used={Demand(DemandKind.HAZARD, WITHDRAWN)}))
 
 
 def _explain_no_workload(

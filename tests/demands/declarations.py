@@ -8,9 +8,11 @@ from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.scenarios.scenario import Scenario
+from kubeproof.conformance.systems.kubernetes.invariants.reading import InvariantTable
 
 COMMANDS = {**cli.commands, **{f"conform {name}": command for name, command in cli.commands["conform"].commands.items()}}
-FILES = {"kubeproof.toml": Project, "description": Description}
+FILES = {"kubeproof.toml": Project, "description": Description, "scenario": Scenario}
 """The files whose keys are options, too."""
 
 
@@ -53,4 +55,8 @@ def list_declared():
     declared = [*list_options()]
     for file, type_ in FILES.items():
         declared += [f"{file} {'.'.join(path)}" for path in list_keys(inspect.type_info(type_), (), set())]
+    # The name of an invariant may stand for an expression or for this table, so Project declares no type for it.
+    declared += [
+        f"kubeproof.toml {'.'.join(path)}" for path in list_keys(inspect.type_info(InvariantTable), ("invariants",), set())
+    ]
     return declared

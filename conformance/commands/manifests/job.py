@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
-from kubeproof.conformance.commands.manifests.presenter import ManifestsPresenter
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
@@ -37,23 +37,41 @@ def check_manifests(
     accepted: Sequence[Acceptance],
     limits: Limits,
     *,
-    shares_accepted: bool = False,
+    has_all_manifests: Callable[[], bool] | None = None,
 ) -> list[Result]:
     """Return a result for each event. The invariants of the options are added to `invariants`. Raises InvalidInput.
 
-    If it `shares_accepted` with checks of other files, only an entry that names one of its own objects can be unneeded.
+    If the invariants, kinds and acceptances are those of a configuration, `has_all_manifests` tells whether it has no other
+    files to which they could apply.
     """
     from kubeproof.conformance.manifests.accepted import track_usage
     from kubeproof.conformance.manifests.checking import check_applications
+    from kubeproof.conformance.manifests.demands import (
+        list_change_demands,
+        list_invariant_demands,
+        list_kind_demands,
+        list_setting_demands,
+        report_demands,
+    )
+    from kubeproof.conformance.manifests.ledger import open_ledger
     from kubeproof.conformance.manifests.unneeded import warn_of_unneeded
 
-    own = (*invariants, *parse_invariants(options))
-    with track_usage() as usage:
-        results = check_applications(options, limits, own, accepted, **_describe_execution(options, execution))
+    typed = parse_invariants(options)
+    with track_usage() as usage, open_ledger() as ledger:
+        results = check_applications(options, limits, (*invariants, *typed), accepted, **_describe_execution(options, execution))
     if not options.deployed:
-        entries = usage.select_named(accepted) if shares_accepted else accepted
+        entries = usage.select_named(accepted) if has_all_manifests else accepted
         warn_of_unneeded(results, [*entries, *usage.annotated], usage, has_all_events=not options.events)
-    return results
+    demands = [*list_setting_demands(options, results), *list_change_demands(options)]
+    demands += list_invariant_demands(typed, ledger, results, allows_guards=False)
+    has_all_events = not (has_all_manifests and options.events)
+    # Whoever chooses the events of one run means to omit the other events of an invariant.
+    resolved = [replace(each.resolve(), events=() if options.events else each.events) for each in invariants]
+    shared = [*list_invariant_demands(resolved, ledger, results, has_all_events=has_all_events)]
+    shared += list_kind_demands(options.kinds)
+    if not ledger.used.issuperset(shared) and (has_all_manifests is None or has_all_manifests()):
+        demands += shared
+    return [*results, *report_demands(demands, ledger, results)]
 
 
 def prepare_entry(
@@ -111,7 +129,7 @@ def collect_results(subject: str, check: Callable[[Limits], Sequence[T]], limits
 def generate_event_jobs(results: Sequence[Result]) -> Iterator[Job]:
     """Yield a job that presents each result."""
     for result in results:
-        yield Job("manifests", result.subject, partial(lambda known, *_: known, result), ManifestsPresenter)
+        yield Job(result.kind, result.subject, partial(lambda known, *_: known, result))
 
 
 def _make_counter(execution: Execution) -> Callable[[int, int], None]:

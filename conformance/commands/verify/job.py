@@ -20,10 +20,10 @@ from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.job import generate_event_jobs
-from kubeproof.conformance.commands.options import InvalidOptions
+from kubeproof.conformance.commands.options import InvalidOptions, reject_option
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.requirements import Requirements
-from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs
+from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs, takes_release
 from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.outputs import require_safe_outputs
@@ -70,17 +70,17 @@ class Verification:
             out=execution.out or (Path(project.out) if project.out else None),
         )
         self._execution.keep_runs()
-        for node in project.nodes:
+        for position, node in enumerate(project.nodes):
             if not node.scenarios:
-                execution.tell(
-                    f"{name_configuration(HERE)}: `nodes`: the Raft implementation {node.command!r} is not checked, "
-                    'as its `scenarios` is empty; add, for example, scenarios = ["raft-elections"]'
-                )
+                problem = 'expected a scenario in which to check it, such as "raft-elections"'
+                raise locate_error(HERE, reject_key(("nodes", position, "scenarios"), problem))
         self._planned = [(entry, self._plan(entry)) for entry in list_entries(project)]
         if not (self._planned or project.manifests):
             raise InvalidInput(
                 name_configuration(HERE), None, 'names nothing to check; add, for example, manifests = ["deploy/"]'
             )
+        if options.release and not (project.manifests or any(takes_release(entry) for entry, _ in self._planned)):
+            raise reject_option("--release", "--release applies to no entry: traces and real components have their own release")
         self._unfinished = UnfinishedResults("verify")
 
     def make_requirements(self, properties: Iterable[str] = ()) -> Requirements:
@@ -93,12 +93,28 @@ class Verification:
 
     def generate_jobs(self) -> Iterator[Job]:
         """Yield all jobs. Each must have run before the next is requested."""
+        if self._project.manifests or not self._project.invariants:
+            yield from self._generate_entry_jobs()
+            return
+        from kubeproof.conformance.commands.verify.demands import report_unread_invariants
+
+        results: list[Result] = []
+
+        def run(job: Job, _subject: str, limits: Limits) -> Result:
+            results.append(job.run(limits))
+            return results[-1]
+
+        yield from (job._replace(judge=partial(run, job)) for job in self._generate_entry_jobs())
+        yield from generate_event_jobs(report_unread_invariants(results))
+
+    def _generate_entry_jobs(self) -> Iterator[Job]:
         others = self._generate_other_jobs()
         turns = Turns(self.limits())
         finished: list[Job] = []
 
-        def run_others() -> None:
+        def run_others() -> list[Result]:
             finished.extend(turns.run_first(others))
+            return [job.run(self.limits()) for job in finished]
 
         if self._project.manifests:
             yield from generate_event_jobs(check_entries(self._project, self._options, self._execution, run_others))

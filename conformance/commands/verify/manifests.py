@@ -35,9 +35,11 @@ if TYPE_CHECKING:
 
 BASE_SUBJECT = "--base"
 """The subject of the result that says which applications differ from the base."""
+RunOthers = Callable[[], Sequence[Result]]
+"""Runs the entries of other commands, unless they have run, and returns their results."""
 
 
-def check_entries(project: Project, given: VerifyOptions, execution: Execution, run_others: Callable[[], None]) -> list[Result]:
+def check_entries(project: Project, given: VerifyOptions, execution: Execution, run_others: RunOthers) -> list[Result]:
     """Return a result for each event of each entry, and one for the comparison with the base.
 
     `run_others` is called before any search gets more than its default budget, since that may take all remaining time.
@@ -55,7 +57,7 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution, 
 
 
 def _check_project(
-    project: Project, given: VerifyOptions, execution: Execution, faults: Sequence[MachineFault], run_others: Callable[[], None]
+    project: Project, given: VerifyOptions, execution: Execution, faults: Sequence[MachineFault], run_others: RunOthers
 ) -> list[Result]:
     from kubeproof.conformance.manifests.accepted import track_usage
     from kubeproof.conformance.manifests.unneeded import warn_of_unneeded
@@ -72,15 +74,15 @@ def _check_project(
     if not given.base:
         downloads = Downloads(project.download_from)
         with track_usage() as usage:
-            results = [*_check_each(project, entries, [], expectations, execution, downloads, faults, extend, None)]
+            results = [*_check_each(project, entries, [], expectations, execution, downloads, faults, run_others, extend, None)]
         warn_of_unneeded(results, _select_tested(project, expectations[1], usage), usage, has_all_events=True)
         warn_of_downloads(results, downloads, execution.tell)
         return results
     base, former = _open_base(given.base, project, given.release, execution.resources)
-    check = partial(_check_each, project, entries, former, expectations, execution, base.downloads, faults)
+    check = partial(_check_each, project, entries, former, expectations, execution, base.downloads, faults, run_others)
     if given.tests_edits:
         quiet = execution._replace(out=None, tell=lambda _: None)
-        trial = partial(_check_each, project, entries, former, expectations, quiet, base.downloads, faults)
+        trial = partial(_check_each, project, entries, former, expectations, quiet, base.downloads, faults, list)
         repairer = Repairer(base, trial, extend, execution)
         results = [*check(repairer.extend, base)]
         repairer.add_repairs(results)
@@ -110,21 +112,27 @@ def _check_each(
     execution: Execution,
     downloads: Downloads,
     faults: Sequence[MachineFault],
+    run_others: RunOthers,
     extend: Callable[[Searches], object],
     base: Base | None,
 ) -> Iterator[Result]:
+    from kubeproof.conformance.commands.verify.demands import CheckedEntry, report_own_demands, report_shared_demands
+    from kubeproof.conformance.manifests.ledger import open_ledger
     from kubeproof.conformance.manifests.searches import Searches, announce_errors, name_idle, select_idle
 
     invariants, accepted = expectations
     former_shared = read_former_invariants(base.folder, invariants) if base and invariants else ()
     prepared = []
+    ledgers = []
     for options in entries:
         if base:
             base.invariants = (*former_shared, *_list_former_invariants(options, former, entries))
         prepare = partial(
             prepare_entry, options, execution, invariants, accepted, base=base, downloads=downloads, entries=entries
         )
-        own = collect_results(options.subject, prepare, execution.limits())
+        with open_ledger() as ledger:
+            own = collect_results(options.subject, prepare, execution.limits())
+        ledgers.append(ledger)
         prepared.append([_contain_errors(each, options.subject) for each in own])
     announce_errors([each for own in prepared for each in own], execution.tell)
     searches = Searches(prepared, execution.limits())
@@ -132,17 +140,23 @@ def _check_each(
     if searches.can_extend():
         extend(searches)
     results: list[Result] = []
-    for written, options, found in zip(project.manifests, entries, searches.conclude(), strict=True):
+    checked = []
+    for written, options, ledger, found in zip(project.manifests, entries, ledgers, searches.conclude(), strict=True):
+        checked.append(CheckedEntry(options, ledger, found, _list_former_invariants(options, former, entries) if base else None))
         if not base:
             with suppress(InvalidInput):  # Its result says so.
                 found = name_idle(parse_invariants(options), found, knows_deployed=bool(options.deployed))
         results += [attribute_result(result, _find_keys(written)) if result.input_error else result for result in found]
     if base:
         base.invariants = former_shared
-        yield from results
-        yield from base.report(BASE_SUBJECT, accepted, invariants, select_idle(invariants, results), faults, execution.limits())
+        results += base.report(BASE_SUBJECT, accepted, select_idle(invariants, results), faults, execution.limits())
     else:
-        yield from name_idle(invariants, results, knows_deployed=any(options.deployed for options in entries))
+        results = name_idle(invariants, results, knows_deployed=any(options.deployed for options in entries))
+    yield from results
+    if all(results) and not (base and base.is_trial):
+        of_base = former_shared if base else None
+        yield from report_own_demands(project, checked)
+        yield from report_shared_demands(project, checked, invariants, of_base, run_others, execution.limits())
 
 
 def _contain_errors(prepared: Prepared, subject: str) -> Prepared:

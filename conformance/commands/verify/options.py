@@ -33,9 +33,7 @@ class VerifyOptions(Options):
         if self.part is not None and not self.shipped:
             raise reject_option("--part", "--part names a part of kubeproof itself: add --shipped")
         if self.shipped and self.release:
-            raise reject_option(
-                "--release", "--release needs a configuration: --shipped uses none, so omit one of the two"
-            )
+            raise reject_option("--release", "--release needs a configuration: --shipped uses none, so omit one of the two")
         if self.files and (self.shipped or self.quick):
             raise reject_option("--shipped", "--shipped and --quick check kubeproof itself, and take no FILE")
         if self.files and self.base:

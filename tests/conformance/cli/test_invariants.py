@@ -253,7 +253,8 @@ def test_a_search_and_its_run_have_the_custom_objects():
 @pytest.mark.parametrize("kind", ["httprouts", "httproutes.example.com"])
 def test_an_invariant_about_an_absent_custom_kind_does_not_hold(kind):
     write({"web.yaml": dump(web(1), make_route("web", "public"))})
-    [result] = kubeproof.manifests("web.yaml", events=["install"], invariants={"rule": f'objects("{kind}").all(r, false)'})
+    result, unmet = kubeproof.manifests("web.yaml", events=["install"], invariants={"rule": f'objects("{kind}").all(r, false)'})
+    assert (unmet.verdict, kind in unmet.message) == ("unknown", True)
     assert "rule" not in result.properties
     assert kind in result.not_modelled[0]
 

@@ -107,7 +107,7 @@ def test_verify_advises_no_option_that_it_lacks(tmp_path, flags):
 )
 def test_a_release_needs_a_configuration(tmp_path, flags, advice):
     done = run(["verify", "--release", "1.34", *flags], tmp_path)
-    assert (done.returncode, f"--release needs a configuration: {advice}" in done.stderr) == (3, True)
+    assert (done.returncode, advice in done.stderr) == (3, True)
 
 
 def test_the_comparison_with_the_base_is_no_passed_check():

@@ -134,11 +134,8 @@ def test_verify_names_a_node_without_scenarios(tmp_path: Path) -> None:
         f'[tool.kubeproof]\ncheck = ["{TRACE}"]\nnodes = [{{command = "a", scenarios = []}}]'
     )
     done = commands.run(["verify"], tmp_path)
-    assert done.returncode == 0
-    assert done.stderr == (
-        "pyproject.toml: [tool.kubeproof]: `nodes`: the Raft implementation 'a' is not checked, "
-        'as its `scenarios` is empty; add, for example, scenarios = ["raft-elections"]\n'
-    )
+    assert done.returncode == 3
+    assert "pyproject.toml:3: `scenarios` in entry 1 of `nodes`: expected a scenario" in done.stderr
 
 
 def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:

@@ -43,7 +43,7 @@ class _Selector(msgspec.Struct, rename="camel"):
     match_expressions: list[_Requirement] = []
 
 
-class _Table(msgspec.Struct, rename="camel"):
+class InvariantTable(msgspec.Struct, rename="camel"):
     """An invariant of manifests. The keys that a ValidatingAdmissionPolicy has are spelt as there."""
 
     expression: str | None = None
@@ -129,7 +129,7 @@ def read_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invari
 def _read_table(invariant: Invariant, given: Mapping[str, Any], line_of: LineOf) -> Invariant:
     """Return an invariant with all that its table says. Raises InvalidInput."""
     try:
-        table = convert(given, _Table)
+        table = convert(given, InvariantTable)
         selector = msgspec.to_builtins(table.object_selector)
         for cause in label_selectors.problems(selector, ""):
             raise reject_key(("objectSelector",), cause.message)

@@ -13,13 +13,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
-from os.path import normpath
+from os.path import dirname, isfile, normpath, relpath
+from pathlib import PurePath
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
@@ -106,7 +105,7 @@ def read_as_written(given: Iterable[tuple[Ref, Manifest]], invariants: Iterable[
 def select_for(application: Application, invariants: Iterable[Invariant]) -> list[Invariant]:
     """Return the invariants whose `applications` include one, unless they are checked together with other applications."""
     own = [each for each in invariants if each.name not in application.shared_invariants]
-    return [each for each in own if any(_is_named(application, pattern) for pattern in each.applications or ["*"])]
+    return [each for each in own if any(is_named(application, pattern, each) for pattern in each.applications or ["*"])]
 
 
 def list_handed_over(application: Application, invariants: Sequence[Invariant]) -> list[Manifest]:
@@ -115,28 +114,19 @@ def list_handed_over(application: Application, invariants: Sequence[Invariant]) 
     return [manifest for manifest in application.handed_over if any(has_kind(manifest.value, kind) for kind in kinds)]
 
 
-def _is_named(application: Application, pattern: str) -> bool:
-    names = [application.name, application.name.partition(" --values ")[0]]
+def is_named(application: Application, pattern: str, invariant: Invariant) -> bool:
+    """Return whether a pattern of an invariant names an application. Its paths start at the folder of its configuration."""
+    if pattern == "*":
+        return True
+    paths = [application.name, application.name.partition(" --values ")[0]]
     if application.owner:
-        names += [application.owner.name, *map(str, application.sources[:1])]
+        paths += map(str, application.sources[:1])
+    if folder := dirname(invariant.file):
+        paths = [relpath(path, folder) for path in filter(None, paths)]
+    if isfile(application.name):  # The user has picked it from the application of a folder.
+        paths += map(str, PurePath(paths[0]).parents)
+    names = [*paths, application.name, application.owner.name] if application.owner else paths
     return any(fnmatchcase(normpath(name), normpath(pattern)) for name in names)
-
-
-def report_unmatched(
-    invariants: Iterable[Invariant], former: Iterable[Invariant], applications: Sequence[Application]
-) -> Iterator[Gap]:
-    """Yield a gap for each new entry of `applications` that matches none. If it is misspelt, it turns its invariant off."""
-    known = {pattern for invariant in former for pattern in invariant.applications}
-    for invariant in invariants:
-        for pattern in invariant.applications:
-            if pattern not in known and not any(_is_named(application, pattern) for application in applications):
-                problem = explain_unknown_value(pattern, [application.name for application in applications])
-                yield Gap(
-                    GapKind.UNCHECKED,
-                    str(invariant.make_error(f"applications: {problem}")),
-                    (invariant.name,),
-                    (invariant.file, invariant.line),
-                )
 
 
 def list_changed(invariants: Iterable[Invariant], former: Iterable[Invariant]) -> list[Invariant]:
@@ -165,10 +155,10 @@ def assess(
     predecessors = [invariant for invariant in invariants if invariant not in changed]
     predecessors += [invariant for invariant in former if invariant.name in {other.name for other in changed}]
     # A count is false of a base that has nothing to count. That must not excuse the first objects that match.
-    predecessors = [each for each in predecessors if each.resources or not old or _covers(each, old)]
+    predecessors = [each for each in predecessors if each.resources or not old or covers(each, old)]
     has_pods = any(map(find_pod_template, filter(is_modelled, new)))
     for invariant in invariants:
-        if not _covers(invariant, [*old, *new]):
+        if not covers(invariant, [*old, *new]):
             continue
         needs_search = _needs_search(invariant, {value["kind"] for value in new}, events) or _notices_annotations(invariant, new)
         if needs_search and has_pods:
@@ -246,8 +236,8 @@ def _reads_nothing(invariant: Invariant, objects: Sequence[Json]) -> bool:
     return bool(invariant.kinds) and not any(invariant.bind(of_kind).values())
 
 
-def _covers(invariant: Invariant, objects: Sequence[Json]) -> bool:
-    """Whether some objects have anything that an invariant is about."""
+def covers(invariant: Invariant, objects: Sequence[Json]) -> bool:
+    """Return whether some objects have anything that an invariant is about."""
     written = [*filter(is_as_written, invariant.subjects or invariant.kinds)]
     if any(has_kind(value, kind) and invariant.matches(value) for kind in written for value in objects):
         return True

@@ -1,0 +1,40 @@
+"""Tells whether the files of a command line are all the manifests to which a configuration applies.
+
+Only then does a shared invariant that selects nothing show a mistake. Otherwise it may be meant for the other files.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kubeproof.conformance.commands.configuration import expand_patterns
+from kubeproof.conformance.commands.manifests.options import ManifestsOptions
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.commands.verify.project import Project
+
+
+def has_all_manifests(options: ManifestsOptions, project: Project, folder: Path, limits: Limits) -> bool:
+    """Return whether some options read the objects of all entries of a configuration, or of its folder if it has none."""
+    entries = [ManifestsOptions(files=[entry]) if isinstance(entry, str) else entry for entry in project.manifests or ["."]]
+    if any(map(_alters_objects, (options, *entries))):
+        return False
+    paths = [str(folder / path) for entry in entries for path in expand_patterns(entry.files, folder)]
+    try:
+        return _list_sources(paths, limits) <= _list_sources(options.files, limits)
+    except (InvalidInput, LimitReached):
+        return False
+
+
+def _alters_objects(options: ManifestsOptions) -> bool:
+    return bool(options.command or options.values or options.set or options.set_string or options.exclude or options.namespace)
+
+
+def _list_sources(paths: Sequence[str], limits: Limits) -> set[str]:
+    return {os.path.realpath(path) for application in find_applications(paths, limits) for path in application.list_sources()}

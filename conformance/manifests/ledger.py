@@ -1,0 +1,38 @@
+"""Collects the demands that the reading of manifests has met, since many applications that use one give no result."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
+
+_ACCOUNT: ContextVar[Account | None] = ContextVar("account", default=None)
+
+
+@contextmanager
+def open_ledger() -> Iterator[Account]:
+    """Yield an account that gets all that is recorded in a block."""
+    token = _ACCOUNT.set(account := Account())
+    try:
+        yield account
+    finally:
+        _ACCOUNT.reset(token)
+
+
+def record(other: Account) -> None:
+    """Add to the account of the enclosing `open_ledger`, if there is one."""
+    if account := _ACCOUNT.get():
+        account.extend(other)
+
+
+def record_values(key: str, values: Iterable[str]) -> None:
+    """Record that some values of a setting have applied to something."""
+    record(Account(used={Demand(DemandKind.VALUE, f"{key} {value}") for value in values}))
+
+
+def demand_value(key: str, value: str, problem: str, fix: str = "") -> Demand:
+    """Return the demand that `record_values` meets."""
+    return Demand(DemandKind.VALUE, f"{key} {value}", problem, fix)
