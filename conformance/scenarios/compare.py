@@ -19,6 +19,7 @@ from typing import Any
 from msgspec import UNSET
 
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.agreement import Agreement, generate_questions
 from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, create_node, query_abilities
 from kubeproof.conformance.nodes.child import Child
@@ -34,7 +35,8 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
-from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.scenarios.demands import demand_budgets, demand_settings, find_used_settings
+from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, list_stated, load
 from kubeproof.conformance.systems.raft.model.model import build_raft_model
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
@@ -43,13 +45,15 @@ AGREEMENT = "agreement"
 """The property: both take the same step for each event in each state."""
 BOTH = "the library and the reference (kubeproof's own Raft)"
 NOTHING_HAPPENS = "expected a scenario in which something happens, so that there is something to compare"
+OF_EXPLORE = ("symmetry", "recovery")
+"""Options of a scenario that a comparison has no use for."""
 OTHERS_MAX = 99
 """Differences in the same fields that are reported besides the first: each contains two whole states."""
 
 
 def compare(
     name: str,
-    settings: Iterable[str],
+    settings: Sequence[str],
     node: str,
     limits: Limits,
     threads: int = 1,
@@ -57,10 +61,12 @@ def compare(
 ) -> Result:
     """Compare all local steps that a scenario reaches."""
     started_s = time.perf_counter()
-    setup, node_options = _load_setup(name, settings)
-    model = replace(build_raft_model(setup), symmetry=None, always=(), sometimes=(), recoverable=())
-    exploration = Exploration(model, limits, threads=threads, progress=progress)
-    agreement = Agreement(start_members(setup), make_compared_node(node, setup, collect_all_options(setup), node_options))
+    scenario = _load_scenario(name, settings)
+    setup = _make_setup(scenario)
+    exploration = Exploration(_build_reference(scenario), limits, threads=threads, progress=progress)
+    agreement = Agreement(
+        start_members(setup), make_compared_node(node, setup, collect_all_options(setup), scenario.node_options)
+    )
     account = Account()
     try:
         with agreement.child:
@@ -68,6 +74,7 @@ def compare(
             agreement.run(generate_questions(exploration, agreement.members), limits)
         if not agreement.asked and not agreement.differences:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
+        account.extend(_account_for_settings(name, settings, scenario, exploration, limits))
         account.checked.append(AGREEMENT)
     except LimitReached as limit:
         account.gaps.append(limit.make_gap((AGREEMENT,), progress=f"after {agreement.asked:,} steps"))
@@ -86,14 +93,14 @@ def compare(
 
 
 def compare_observable(
-    name: str, settings: Iterable[str], node: str, limits: Limits, progress: Callable[[Exploration], object] | None = None
+    name: str, settings: Sequence[str], node: str, limits: Limits, progress: Callable[[Exploration], object] | None = None
 ) -> Result:
     """Compare only the envelopes of messages and the public state, in all local steps that a scenario reaches."""
     started_s = time.perf_counter()
-    setup, node_options = _load_setup(name, settings)
-    setup = replace(setup, symmetry=False, recovery=False)
+    scenario = _load_scenario(name, settings)
+    setup = replace(_make_setup(scenario), symmetry=False, recovery=False)
     refuse(setup, raft_nodes.UNSUPPORTED_SETTINGS, "only messages between members can be observed")
-    theirs = raft_nodes.create_node_for_setup(node, setup, (), node_options)
+    theirs = raft_nodes.create_node_for_setup(node, setup, (), scenario.node_options)
     pairs = Pairs(raft_nodes.create_node_for_setup(REFERENCE, setup, setup.bugs, {}), theirs)
     account = Account()
     states = 0
@@ -105,6 +112,7 @@ def compare_observable(
             exploration = Exploration(model, limits, threads=1, progress=progress)
             try:
                 exploration.run()
+                account.extend(_account_for_settings(name, settings, scenario, None, limits))
                 account.checked.append(AGREEMENT)
             except LimitReached as limit:
                 account.gaps.append(limit.make_gap((AGREEMENT,), progress=f"after {len(pairs.compared):,} steps"))
@@ -138,13 +146,13 @@ def _mention_bugs(setup: Setup) -> str:
     return f"; this scenario gives the reference the bug {' and '.join(setup.bugs)} on purpose"
 
 
-def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
+def compare_at_random(name: str, settings: Sequence[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
     started_s = time.perf_counter()
-    bounded, node_options = _load_setup(name, settings)
-    setup = remove_bounds(bounded)
+    scenario = _load_scenario(name, settings)
+    setup = remove_bounds(_make_setup(scenario))
     walks = RandomWalks(
-        setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, node_options)
+        setup, make_compared_node(node, setup, {**collect_all_options(setup), "keeps_states": False}, scenario.node_options)
     )
     reason = f"{BOTH} agree on {steps:,} random steps, but other steps may differ"
     gap = Gap(GapKind.LIMIT, reason, (AGREEMENT,), limit=Limit.SIZE)
@@ -164,13 +172,39 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     return _make_result(name, account, started_s, details)
 
 
-def _load_setup(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
-    """Return the setup of a Raft scenario, and the options of its node. Raises InvalidInput for another system."""
+def _load_scenario(name: str, settings: Sequence[str]) -> Scenario:
+    """Load a scenario of Raft. Raises InvalidInput for another system."""
     scenario = load(name, settings)
     if scenario.system != "raft":
         raise InvalidInput(name, None, f"expected a scenario of the system raft, got one of {scenario.system}")
+    for setting in settings:
+        if (key := setting.partition("=")[0]) in OF_EXPLORE:
+            raise InvalidInput("--set", None, f"{key}: expected it only for `kubeproof explore`, as it changes no step")
+    return scenario
+
+
+def _make_setup(scenario: Scenario) -> Setup:
     sizes: dict[str, Any] = {**scenario.size, **scenario.options}
-    return Setup(**sizes, bugs=scenario.bugs), scenario.node_options
+    return Setup(**sizes, bugs=scenario.bugs)
+
+
+def _build_reference(scenario: Scenario) -> Model:
+    """Build the reference's model without its properties."""
+    return replace(build_raft_model(_make_setup(scenario)), symmetry=None, always=(), sometimes=(), recoverable=())
+
+
+def _account_for_settings(
+    name: str, settings: Sequence[str], scenario: Scenario, search: Exploration | None, limits: Limits
+) -> Account:
+    """Account for the sizes and options that the user has named, by a search of the reference. Raises LimitReached."""
+    keys = [key for key in list_stated(name, settings) if key not in OF_EXPLORE and not key.startswith(OF_NODE)]
+    if not keys:
+        return Account()
+    if search is None:
+        search = Exploration(_build_reference(scenario), limits)
+        search.run()
+    demands = demand_budgets(search.model, demand_settings(keys), wants_all=False)
+    return Account(demands=demands, used={*find_used_settings(demands, scenario, search, limits, _build_reference)})
 
 
 def make_compared_node(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:

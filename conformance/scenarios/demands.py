@@ -8,39 +8,55 @@ from __future__ import annotations
 
 import dis
 import inspect
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from msgspec import structs
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.liveness import NotReached
+from kubeproof.conformance.explore.plain import list_joint_parts
 from kubeproof.conformance.explore.system import DROP, DUPLICATE, Event, Model, list_budget_names
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import Search
+from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import find_refinement_map
-from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, find_shipped, list_stated, load
+from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, find_shipped, is_goal, list_stated, load
 from kubeproof.impl.client.process import Unrest
 
+Build = Callable[[Scenario], Model]
 IDLE_FIX = "change the other settings so that it can apply, or remove it"
+LIMITS = (
+    *("candidates", "capacity", "window", "page_bytes", "apply_bytes", "command_bytes", "batch_bytes", "snapshot_count"),
+    *("writes", "ticks", "request_timeout", "recovery_deadline", "last_lease_duration", "last_renew_deadline"),
+    *("lease_duration", "renew_deadline", "retry_period"),
+)
+GUARDS = (
+    *("fixed", "fixes", "fencing", "mark_compacted", "bump", "validated_timing", "write_gate", "lease_recovery"),
+    *("release_only_own", "release_gets_first", "cancel_before_release", "drain_before_release"),
+)
+CHECKS = ("open_ranges", "keep_values", "unknown_sort", "delivery")
+"""These three kinds of setting are in force even if no step changes, as when no message reaches a limit in bytes."""
 
 
 def list_scenario_demands(
     name: str, scenario: Scenario, settings: Sequence[str], refines: Sequence[str], *, has_other_node: bool
 ) -> list[Demand]:
     """Return the demands of a command line, and of the file of its scenario unless that ships. Raises InvalidInput."""
-    stated = list_stated(name, settings)
-    if not find_shipped(name):
-        stated += [*(OF_NODE + key for key in scenario.node_options), *scenario.bugs]
-        refines = [*refines, *scenario.refines]
-    omitted = _demand_goals_of_reference(load(name)) if has_other_node and find_shipped(name) else ()
-    return [*demand_settings(stated), *map(demand_specification, refines), *omitted]
+    demands = [*demand_settings(list_stated(name, settings)), *map(demand_specification, refines)]
+    if find_shipped(name):
+        return [*demands, *(_demand_goals_of_reference(load(name)) if has_other_node else ())]
+    demands += demand_settings([*(OF_NODE + key for key in scenario.node_options), *scenario.bugs])
+    demands += map(demand_specification, scenario.refines)
+    if scenario.distinct and not settings and scenario.get_pinned_count() is None:
+        problem = "no count in `distinct` is for the size of the scenario"
+        demands.append(Demand(DemandKind.LIMIT, "distinct", problem, "add one with `size: {}`"))
+    return demands
 
 
 def demand_settings(keys: Iterable[str]) -> list[Demand]:
@@ -52,6 +68,13 @@ def demand_specification(spec: str) -> Demand:
     """Return the demand that some step is checked against a specification, or with the mapping in a file."""
     problem = f"no explored step was checked as an action of the specification {spec}"
     return Demand(DemandKind.PROPERTY, spec, problem, "explore a scenario that it covers, or do not name it")
+
+
+def demand_forbidden_goals(scenario: Scenario) -> Iterator[Demand]:
+    """Yield a demand for each goal that must not be missed."""
+    for goal in filter(is_goal, scenario.forbid):
+        fix = "change the scenario so that the goal applies; -v says what it needs"
+        yield Demand(DemandKind.HAZARD, goal, f"missing the goal {goal} is forbidden, but it was not checked", fix)
 
 
 def _demand_goals_of_reference(scenario: Scenario) -> Iterator[Demand]:
@@ -79,21 +102,28 @@ def demand_budgets(model: Model, demands: Iterable[Demand], *, wants_all: bool) 
 
 
 def find_used(
-    demands: Sequence[Demand], refined: Mapping[str, RefinementCounts], scenario: Scenario, search: Search, limits: Limits
+    demands: Sequence[Demand], account: SearchAccount, scenario: Scenario, search: Search, limits: Limits
+) -> set[Demand]:
+    """Return the demands that a complete search and its further checks have used. Raises LimitReached."""
+    refined = account.details.refines or {}
+    checked = [id_ for id_ in account.checked if id_ not in refined or any(refined[id_].actions.values())]
+    used = {Demand(kind, id_) for id_ in checked for kind in (DemandKind.PROPERTY, DemandKind.HAZARD)}
+    return used | {*find_used_settings(demands, scenario, search, limits)}
+
+
+def find_used_settings(
+    demands: Sequence[Demand], scenario: Scenario, search: Search, limits: Limits, build: Build = Scenario.model
 ) -> Iterator[Demand]:
-    """Yield the demands that a complete search has used. Raises LimitReached."""
-    unpaid = _find_unpaid(search, {demand.name for demand in demands if demand.kind is DemandKind.BUDGET})
-    for demand in dict.fromkeys(demands):
-        if demand.kind is DemandKind.BUDGET:
-            is_used = demand.name not in unpaid
-        elif demand.kind is DemandKind.PROPERTY:
-            is_used = demand.name in refined and any(refined[demand.name].actions.values())
-        elif is_own(scenario.system):
+    """Yield the budgets and settings that a complete search has used. `build` has made its model. Raises LimitReached."""
+    budgets = {demand.name: demand for demand in demands if demand.kind is DemandKind.BUDGET}
+    yield from (budgets[key] for key in budgets.keys() - _find_unpaid(search, {*budgets}))
+    for demand in dict.fromkeys(demand for demand in demands if demand.kind is DemandKind.VALUE):
+        if is_own(scenario.system):
             # Its properties may be all that a setting changes, and these cannot be compared.
             is_used = _reads_argument(scenario, demand.name)
         else:
             others = _vary(scenario, demand.name)
-            is_used = not others or any(_searches_differently(other, search, limits) for other in others)
+            is_used = not others or any(_searches_differently(build, other, search, limits) for other in others)
         if is_used:
             yield demand
 
@@ -103,21 +133,24 @@ def _find_unpaid(search: Search, keys: set[str]) -> set[str]:
     if not keys:
         return keys
     model = search.model
-    events, _ = search.coverage()
+    taken: set[tuple[int, str]] = set()
     unpaid = {*keys}
 
     def pay(budgets: Iterable[str]) -> None:
         unpaid.difference_update(model.set_by.get(name, name) for name in budgets)
 
-    pay(name for joint in model.joint_events if events[joint.name] for name in list_budget_names(joint.costs))
     for component, state, cause, step in search.taken_steps():
         if not unpaid:
             break
         if any(not message.synchronous for message in step.sends):
             pay((DROP, DUPLICATE))
         if isinstance(cause, Event):  # A taken event has only its name.
+            taken.add((component, cause.name))
             offered = [event for event in model.system.events(component, state) if event.name == cause.name]
             pay(name for event in offered for name in list_budget_names(event.costs))
+    for joint in model.joint_events:
+        if all((component, part.name) in taken for component, part in list_joint_parts(joint)):
+            pay(list_budget_names(joint.costs))
     return unpaid
 
 
@@ -133,6 +166,8 @@ def _reads_argument(scenario: Scenario, key: str) -> bool:
 
 def _vary(scenario: Scenario, key: str) -> list[Scenario]:
     """Return the scenario without what a setting turns on, or with another amount of it. It may turn nothing on."""
+    if key in (*LIMITS, *GUARDS, *CHECKS):
+        return []
     if key in scenario.bugs:
         return [structs.replace(scenario, bugs=[bug for bug in scenario.bugs if bug != key])]
     if key.startswith(OF_NODE):
@@ -157,7 +192,7 @@ class _Diverged(Exception):
     """A level of a search has another number of states than that of the one with which it is compared."""
 
 
-def _searches_differently(other: Scenario, search: Search, limits: Limits) -> bool:
+def _searches_differently(build: Build, other: Scenario, search: Search, limits: Limits) -> bool:
     """Return whether another scenario has other properties or steps. Its search ends at the first sign of that."""
     levels = search.statistics.levels
 
@@ -166,7 +201,7 @@ def _searches_differently(other: Scenario, search: Search, limits: Limits) -> bo
             raise _Diverged
 
     try:
-        model = other.model()
+        model = build(other)
         if _outline(model) != _outline(search.model):
             return True
         again = (WholeExploration if model.is_whole else Exploration)(model, limits, progress=compare_levels)

@@ -61,7 +61,7 @@ from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
-from kubeproof.conformance.scenarios.demands import demand_budgets, find_used
+from kubeproof.conformance.scenarios.demands import demand_budgets, demand_forbidden_goals, find_used
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED, SearchAccount
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.kept import PackedResult, is_final, pack_result, unpack_result
@@ -250,6 +250,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
     account = SearchAccount(outside=coverage.find_inapplicable(scenario, model))
     demands = demand_budgets(model, how.demands, wants_all=is_custom or how.node is not None)
+    demands += demand_forbidden_goals(scenario)
     account.demands += demands
     account.expects_rejection = scenario.property is not None and scenario.expects_violation(NOT_REFINED)
     answers = _prepare_answers(scenario, exploration, limits) if how.explains and not how.skips_covered else None
@@ -291,7 +292,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             account.outside |= dict.fromkeys(account.list_open(goals), "its specification does not apply")
             if not account.checked:
                 account.gaps.append(Gap(GapKind.UNCHECKED, NOTHING_TO_CHECK))
-            account.used.update(find_used(demands, account.details.refines or {}, scenario, exploration, limits))
+            account.used |= find_used(demands, account, scenario, exploration, limits)
         if violation is None and not lacking:
             _compare_count(account, scenario, exploration.statistics.distinct)
     except NoCounterexample as violated:

@@ -648,6 +648,8 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         scenario = convert(value, Scenario)
         if scenario.expected is not Verdict.VIOLATED and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
+        if scenario.expected is not Verdict.VIOLATED and scenario.bug is not None:
+            raise InvalidInput("bug", None, "expected `expected: violated` with the bug that must be found")
         scenario.files = [str(path.parent / file) for file in scenario.files]
         for file in scenario.files:
             if is_missing(file):

@@ -45,6 +45,8 @@ class ExploreOptions(Options):
         if has_inputs and (count != 1 or self.models or self.all or self.node):
             problem = "expected one SCENARIO, and no --all, --model or --node, with files, --always or --eventually"
             raise reject_option("scenarios", problem)
+        if self.node == "":
+            raise reject_option("--node", "expected a name or a command with --node, got nothing")
         if self.node is not None and self.models:
             raise reject_option("--node", "expected no --node with --model: a model has no nodes")
         if self.walks and (self.exact or self.checkpoint or self.refines):
