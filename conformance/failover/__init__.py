@@ -10,6 +10,7 @@
     leadership       two leaders at once, and rollouts that are stuck
     describing       `--describe`
     objections       why a limit may not hold
+    demands          what the user has named, and which rows test it
     result           the entry point
     search/          `kubeproof explore failover` for the same files: every interleaving, without time
     sweep/           `kubeproof explore sweep` for the same files: each story at every moment of a whole cluster

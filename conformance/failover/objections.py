@@ -52,7 +52,7 @@ class Objection(NamedTuple):
         """Return it with the id of its hazard, if it is one."""
         if not self.is_excusable() or failure.name in spec.accepted:
             return self
-        return self._replace(hazard=name_hazard(spec, failure, [outages[name] for name in self.outages]))
+        return self._replace(hazard=name_hazard(spec, failure, self.property, [outages[name] for name in self.outages]))
 
     def make_account(self) -> Account:
         """Return it as a gap or a finding."""

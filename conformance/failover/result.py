@@ -44,6 +44,7 @@ from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import OutageBound, bound_failure, bound_schedule, find_loss, list_bimodal
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes, may_fail
 from kubeproof.conformance.failover.bounds.slowness import find_slowness
+from kubeproof.conformance.failover.demands import PAIRS, list_applicable_invariants, list_demands, list_tested
 from kubeproof.conformance.failover.describing import summarize_plane
 from kubeproof.conformance.failover.drafts.drafting import is_invented
 from kubeproof.conformance.failover.drafts.result import offer_draft, report_draft
@@ -79,9 +80,7 @@ from kubeproof.conformance.failover.unneeded import warn_of_unneeded
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
 from kubeproof.conformance.run.details.failover import (
-    LONG_OUTAGE,
     STEPS_ACCEPTED,
-    TWO_LEADERS,
     FailoverDetails,
     MissingPods,
     Outage,
@@ -93,7 +92,9 @@ from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.unmet import report_unmet
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.systems.kubernetes.invariants.presence import demand_invariant
 
 KIND = "failover"
 SEEDS = 3
@@ -146,12 +147,8 @@ def check_failover(
     if spec.workloads:
         results = _add_hazards(results, spec, failures, paths, limits)
         results = _search_longer(results, spec, failures, paths, seeds, limits)
-    for kind in spec.kinds:
-        if kind.is_requested and not any(kind.name in failure.kinds for failure in failures):
-            name = name_failure(OUTAGES, kind.name)
-            gap = Gap(GapKind.UNCHECKED, f"this cluster can have no failure `{name}`: remove it from `failures`")
-            results.append(report_gap(subject, KIND, gap))
-    return results
+    demands = [*list_demands(spec), *([PAIRS] if faults > 1 else [])]
+    return [*results, *[replace(result, subject=subject) for result in report_unmet(demands, results)]]
 
 
 def _add_hazards(
@@ -211,6 +208,7 @@ class Checker:
         self._advised: dict[str, list[Change]] = {name: [] for name in (API_WRITES, *spec.limits)}
         self._watched: dict[str | None, set[str]] = {}
         """For each component, the limits that need a watchdog for it."""
+        self._applicable = list_applicable_invariants(spec)
         self._worsenings: dict[Hashable, str] = {}
         self._defects = [*list_defects(spec)]
         self._unsafe_timers = [*list_unsafe_timers(spec)]
@@ -258,14 +256,16 @@ class Checker:
         while len(runs) < seeds and not (2 * len(runs) > seeds and _agree(runs)):
             runs.append(self.observe(failure, schedule, len(runs)))
         objections = [*self._check_limits(failure, [*outages.values()], runs)]
-        account = Account(checked=[*spec.limits])
+        limited = [name for name in spec.limits if name != PODS_REPLACED or spec.profiles or spec.omitted]
+        account = Account(checked=limited, used={*list_tested(spec, failure, outages.values())})
         if failure.is_implied:
             account.outside = {invariant.name: "it is checked for the loss of the whole machine" for invariant in spec.invariants}
         else:
             objections += self._check_invariants(failure, outages)
-            account.checked += [invariant.name for invariant in spec.invariants]
-        if LONG_OUTAGE in spec.forbidden and failure.is_implied:
-            seeds = self._seeds  # Two leaders then need a witness.
+            account.checked += [demand.name for demand in self._applicable]
+            account.used.update(self._applicable)
+        if failure.is_implied:
+            seeds = self._seeds  # Two leaders need a witness, if they can exceed a limit.
         two_leaders, overlapping = check_overlaps(spec, failure, schedule, outages, seeds, self._limits)
         objections += [*overlapping, *check_rollouts(spec, failure, outages)]
         if list_rollouts(failure):
@@ -411,10 +411,6 @@ class Checker:
                 yield Objection(name, GapKind.UNREAD, [], "the time to replace pods is not known", reason)
             if name == PODS_REPLACED and spec.omitted:
                 yield Objection(name, GapKind.UNREAD, [], "some workloads are not timed", shortened(name_some(spec.omitted)))
-            elif not own and name != TWO_LEADERS:
-                advice = advise("name manifests in `workloads`", spec.lines.locate_key("require", name), is_tested=False)
-                reason = f"`require` has {name}, but no workload has pods"
-                yield Objection(name, GapKind.UNREAD, [], "a limit is not checked", reason, advice)
 
     def _explain(self, failure: Failure, group: Sequence[OutageBound], runs: Sequence[Outages]) -> Objection:
         """Confirm and explain the excess of some bounds that have the same cause."""
@@ -432,7 +428,7 @@ class Checker:
             if needs_bad_luck(spec, failure, group):
                 doubt = "this happens only if every replica is connected to that API server, even the leader after its restart"
         else:
-            is_hazard = bool(name_hazard(spec, failure, group))
+            is_hazard = bool(name_hazard(spec, failure, longest.limit, group))
             observed = 0.0 if is_hazard else self._find_witness(failure, longest.schedule, names, runs, limit)
             is_certain = observed > limit and is_understood
             witness = (
@@ -550,7 +546,7 @@ class Checker:
         is_covered &= all(shortage.fault in dead and shortage.evicted < inf for shortage in shortages if shortage.may_be_evicted)
         is_covered &= not (shortages and spec.plane.fencing is not None) and not (spec.omitted or spec.unread_pods)
         returns = any(shortage.fault not in dead for shortage in shortages)
-        for invariant in spec.invariants:
+        for invariant in [each for each in spec.invariants if demand_invariant(each) in self._applicable]:
             verdict = outcome.properties.get(invariant.name)
             if not is_covered or (returns and not invariant.is_eventual and invariant.may_read("status")):
                 reason = "its search does not cover nodes that return, fencing, or stopped evictions"

@@ -21,7 +21,8 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore
-from kubeproof.conformance.scenarios.scenario import Scenario, load
+from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
+from kubeproof.conformance.scenarios.scenario import Scenario, list_stated, load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
@@ -88,11 +89,12 @@ class Table:
         self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings, has_pairs=has_pairs)}
         """The cells by the subjects of their results."""
         self._has_one_row = len({cell.workload for cell in self.cells.values()}) == 1
+        self._reject_idle(scenario)
 
     def explore_cell(self, subject: str, limits: Limits) -> Result:
         """Explore one cell. Its result has the `workload` and the `fault`."""
         cell = self.cells[subject]
-        settings = (*SMALLER.get(cell.workload, ()), *self.settings, *cell.settings)
+        settings = self._list_settings(cell)
         if self._shared_states > SHARED_STATES_MAX or limits.has_memory_limit:
             self._sharing = Sharing()
             self._shared_states = 0
@@ -109,6 +111,19 @@ class Table:
     def get_batch(self, subject: str) -> str:
         """Return the same value for the cells that one worker should explore: those of a row, unless there is only one."""
         return subject if self._has_one_row else self.cells[subject].workload
+
+    def _list_settings(self, cell: Cell) -> tuple[str, ...]:
+        return *SMALLER.get(cell.workload, ()), *self.settings, *cell.settings
+
+    def _reject_idle(self, scenario: Scenario) -> None:
+        """Raise InvalidInput for a setting or a forbidden hazard that no cell can use."""
+        singles = [self._list_settings(cell) for cell in self.cells.values() if not cell.pair]
+        if stated := {*list_stated(self.name, self.settings)} - {"workload", "release"}:
+            reject_idle_settings(scenario, stated, [load(self.name, settings) for settings in singles])
+        for hazard in self._how.forbids:
+            if not any(hazard in self._select_forbidden(settings).forbids for settings in singles):
+                problem = f"no workload and fault of this table has the hazard {hazard}: select others, or search your own files"
+                raise InvalidInput("--forbid", None, problem)
 
     def _select_forbidden(self, settings: Sequence[str]) -> How:
         """Return how to explore a cell, which may lack some of the forbidden hazards."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 import shlex
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -19,6 +19,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import (
     ExplorationDetails,
@@ -30,6 +31,8 @@ from kubeproof.conformance.run.details.exploration import (
 )
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.failures import SWEEP as ENGINE
+from kubeproof.conformance.run.failures import name_failure
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -44,7 +47,8 @@ from kubeproof.conformance.scenarios.recorded import SENTENCE
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE
 from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
-from kubeproof.conformance.systems.kubernetes.sweep.faults import STORY, Fault
+from kubeproof.conformance.systems.kubernetes.sweep.clients import RETRY_S
+from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS, STORY, Fault
 from kubeproof.conformance.systems.kubernetes.sweep.hazards import PREVENTIONS, explain_unreached
 from kubeproof.conformance.systems.kubernetes.sweep.plan import Plan
 from kubeproof.conformance.systems.kubernetes.sweep.search import Example, Group, Likeness, Tally, run_sweep
@@ -90,6 +94,8 @@ class Fitted:
     scope: list[str] = field(default_factory=list)
     is_timed: bool = True
     """Whether the cluster has all of the user's settings that decide how it recovers."""
+    write_limits: Mapping[str, float] = field(default_factory=dict)
+    """How many seconds a client's write may take, by story."""
 
 
 def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Executor, fitted: Fitted | None = None) -> Result:
@@ -156,13 +162,27 @@ def _make_account(
             account.gaps.append(Gap(GapKind.UNCHECKED, f"{id_} was not checked, as {reason}", (id_,)))
         elif tally.tried:
             account.checked.append(id_)
+    for kind in filter(KINDS.__contains__, str(scenario.options.get("fault", "")).split(",")):
+        problem = f"the selected moments of this schedule have no fault {name_failure(ENGINE, kind)}"
+        account.demands.append(Demand(DemandKind.VALUE, kind, problem, "select other `moments`, or omit this fault"))
+    account.used.update(Demand(DemandKind.VALUE, kind) for group in tally.outcomes.values() for kind in group.faults)
     if fitted:
+        account.gaps += _list_slow_writes(tally, fitted.write_limits)
         account.extend(fitted.account)
         if not fitted.is_timed:  # What the sweep lacks may be what lets the real cluster recover.
             stuck = [each for each in account.findings if each.property == CONVERGENCE]
             account.findings = [each for each in account.findings if each not in stuck]
             account.gaps += [Gap(GapKind.UNSETTLED, f"in this imitation, {each.message}") for each in stuck]
     return account
+
+
+def _list_slow_writes(tally: Tally, limits: Mapping[str, float]) -> Iterator[Gap]:
+    """Yield the stories in which a write exceeds its limit, by more than the pause before the client's last attempt."""
+    for story, limit_s in limits.items():
+        waits = [group.most_wait_ms / 1000 for likeness, group in tally.outcomes.items() if likeness.story == story]
+        if max(waits, default=0) > limit_s + RETRY_S:
+            reason = f'in "{story}", a write takes {max(waits):.0f} s, but the limit api-writes is {limit_s:g} s'
+            yield Gap(GapKind.UNSETTLED, reason, ())
 
 
 def _require_fitting(scenario: Scenario) -> None:

@@ -88,12 +88,25 @@ def explore_input(
         from kubeproof.conformance.failover.search.result import explore_files
 
         return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
-    if scenario.system not in (FAILOVER, SWEEP):  # These account for their settings themselves.
+    if scenario.system in (FAILOVER, SWEEP):
+        reject_idle_demands(name, scenario, settings, inputs)
+    else:
         how = replace(
             how, demands=(*list_scenario_demands(name, scenario, settings, how.refines, has_other_node=bool(how.node)),)
         )
     result = explore(name, settings, limits, replace(how, invariants=_write_invariants(inputs)))
     return confirm_pass(result, name, scenario, settings, limits, how)
+
+
+def reject_idle_demands(name: str, scenario: Scenario, settings: Sequence[str], inputs: UserInputs) -> None:
+    """Raise InvalidInput for a setting or an invariant that the built-in workload of a failover or a sweep has no use for."""
+    from kubeproof.conformance.scenarios.idle_settings import reject_idle_invariants, reject_idle_settings
+    from kubeproof.conformance.scenarios.scenario import list_stated
+
+    if scenario.system == FAILOVER:
+        reject_idle_settings(scenario, list_stated(name, settings), [scenario])
+    if table := scenario.invariants | _write_invariants(inputs):
+        reject_idle_invariants(scenario, table)
 
 
 def confirm_pass(result: Result, name: str, scenario: Scenario, settings: Sequence[str], limits: Limits, how: How) -> Result:
@@ -123,7 +136,7 @@ def load_input(
     return scenario.add_invariants(_write_invariants(inputs))
 
 
-def load_names(name: str, settings: Sequence[str], inputs: UserInputs, chosen: Scenario) -> dict[str, str]:
+def load_names(name: str, settings: Sequence[str], inputs: UserInputs, chosen: Scenario) -> tuple[dict[str, str], list[str]]:
     """Return the names in the user's files for the scenario that `load_input` has `chosen`. Raises InvalidInput."""
     from kubeproof.conformance.failover.search.result import choose_names
     from kubeproof.conformance.scenarios.scenario import list_stated, load

@@ -18,7 +18,15 @@ from msgspec import structs
 
 from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.explore.inputs import UserInputs, confirm_pass, explore_input, has_files, load_input
+from kubeproof.conformance.commands.explore.inputs import (
+    FAILOVER,
+    UserInputs,
+    confirm_pass,
+    explore_input,
+    has_files,
+    load_input,
+    reject_idle_demands,
+)
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.options import DEFAULT_SEED, list_assignments, reject_option, require_distinct_settings
@@ -156,6 +164,8 @@ def _take_walks(options: ExploreOptions, tell: Callable[[str], object], name: st
             scenario = stack.enter_context(import_model(name)).make_scenario(settings=settings)
         else:
             scenario = load_input(name, settings, collect_inputs(options), options.node, tell)
+            if scenario.system == FAILOVER and not scenario.given:
+                reject_idle_demands(name, scenario, settings, UserInputs())
         seed = DEFAULT_SEED if options.seed is None else options.seed
         return walk(name, scenario, options.walks or 0, seed, limits, tuple(options.forbid))
 

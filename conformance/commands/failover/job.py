@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from msgspec import structs
 
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.failover.options import FailoverOptions
+from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.commands.options import list_assignments, reject_option
 from kubeproof.conformance.run.details.failover import FailoverDetails
@@ -85,6 +85,8 @@ def tabulate_or_search(
     except InvalidInput:
         if options.pairs or not has_only_workloads(paths, limits):
             raise
+    if options.seeds != DEFAULTS.seeds:
+        raise reject_option("--seeds", "expected the files of a control plane: these have only workloads, which are searched")
     execution.tell(ONLY_WORKLOADS)
     return [job.run(limits) for job in _make_search_jobs(structs.replace(options, files=[*paths]), execution)]
 

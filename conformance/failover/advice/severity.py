@@ -1,7 +1,7 @@
 """Decides which outages are only hazards.
 
-Most clusters take minutes to leave a server that does not serve, and many never do. So a lasting fault that the user has not
-asked for fails the check only if its process is down, and the cluster may never recover from that.
+Most clusters take minutes to leave a server that does not serve, and many never do. So unless the user has set a limit, a lasting
+fault that they have not asked for fails the check only if its process is down, and the cluster may never recover from that.
 """
 
 from __future__ import annotations
@@ -9,24 +9,19 @@ from __future__ import annotations
 from collections.abc import Collection
 from math import inf
 
-from kubeproof.conformance.failover.advice.caveats import prove_seconds
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outages import OutageBound
 from kubeproof.conformance.failover.inputs.failures import Failure
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import LONG_OUTAGE, STUCK_CLIENTS
+from kubeproof.conformance.run.details.failover import STUCK_CLIENTS
 
 
-def name_hazard(spec: ClusterSpec, failure: Failure, outages: Collection[OutageBound]) -> str:
-    """Return the id of the hazard that an excess of some outages is, or nothing if it fails the check."""
-    if not failure.is_implied:
+def name_hazard(spec: ClusterSpec, failure: Failure, limit: str, outages: Collection[OutageBound]) -> str:
+    """Return the id of the hazard that some outages without an end are, or nothing if they fail the check of their `limit`."""
+    if not failure.is_implied or spec.limits.get(limit, inf) < inf or STUCK_CLIENTS in spec.forbidden:
         return ""
-    if all(prove_seconds(spec, outage) < inf for outage in outages):
-        hazard = LONG_OUTAGE
-    else:
-        hazard = "" if failure.is_process_loss and not needs_bad_luck(spec, failure, outages) else STUCK_CLIENTS
-    return "" if hazard in spec.forbidden else hazard
+    return "" if failure.is_process_loss and not needs_bad_luck(spec, failure, outages) else STUCK_CLIENTS
 
 
 def needs_bad_luck(spec: ClusterSpec, failure: Failure, outages: Collection[OutageBound]) -> bool:

@@ -86,11 +86,12 @@ def _outline_search(spec: ClusterSpec) -> object:
 
 def _list_excesses(spec: ClusterSpec, limits: Limits) -> Iterator[tuple[Failure, OutageBound]]:
     """Yield the excesses that would fail the check."""
+    has_limits = min(spec.limits.values()) < inf
     for failure in spec.list_failures(1):
         limits.check()
-        if failure.is_implied and not (failure.is_process_loss or spec.forbidden):
+        if failure.is_implied and not (failure.is_process_loss or spec.forbidden or has_limits):
             continue
         for outage in bound_failure(spec, failure).values():
             is_excess = outage.limit in spec.limits and exceeds(prove_seconds(spec, outage), spec.limits[outage.limit])
-            if is_excess and not name_hazard(spec, failure, [outage]):
+            if is_excess and not name_hazard(spec, failure, outage.limit, [outage]):
                 yield failure, outage

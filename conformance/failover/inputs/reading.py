@@ -114,7 +114,13 @@ def read_spec(paths: Sequence[str], limits: Limits, release: str | None = None) 
             "or the configuration of an installer or a load balancer"
         )
         raise reject(facts.unrecognised[0], f"expected {expected} (`kubeproof help failover.md`)")
-    workloads = load_workloads(files.workload_paths, parse_release(release or files.release) or DEFAULT_CHOICE, limits)
+    return build_spec(files, files.workload_paths, limits, release)
+
+
+def build_spec(files: Files, workload_paths: Sequence[str], limits: Limits, release: str | None) -> ClusterSpec:
+    """Read the workloads, and merge them with the open files of a cluster. Raises InvalidInput and LimitReached."""
+    facts = files.facts
+    workloads = load_workloads(workload_paths, parse_release(release or files.release) or DEFAULT_CHOICE, limits)
     clients.read_workloads(facts, [*facts.objects, *[manifest for file in workloads for manifest in file.manifests]])
     service_addresses.read_all(facts, files.texts, [manifest for file in workloads for manifest in file.manifests], limits)
     return merge_files(files, release, lambda tree: _read(tree, files, workloads, limits))

@@ -13,6 +13,9 @@ sizing          runs one of them at growing sizes
 scheduling      runs all of them, first with a second delay and then at larger sizes, on all processors
 naming          puts the user's names of nodes, containers and images into their steps
 merging         merges their results
+hazards         which forbidden hazards the workloads can have at all
+demands         accounts for the forbidden hazards and the invariants
+table           has the table of outages check the other keys of a description
 fixes           tries changes of the files against the hazards
 result          the entry point
 

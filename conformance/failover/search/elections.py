@@ -14,6 +14,7 @@ from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.coordinated.model import FIXES, SYSTEM
+from kubeproof.conformance.systems.coordinated.properties import HAZARDS, ONE_LEADER
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 
@@ -24,6 +25,8 @@ REDUCTION = (
     f"an election has the default durations, up to {CANDIDATES_MAX} candidates at first, and 2 faults unless you set them "
     f"(`kubeproof explore {SYSTEM}` has more)"
 )
+TIMED_PROPERTIES = ("two_leaders", ONE_LEADER.id, *HAZARDS)
+"""Other timers could change these."""
 
 
 def names_gate(scenario: Scenario) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import isfinite
@@ -22,6 +22,7 @@ from kubeproof.conformance.failover.search.control_plane import (
     reduce_plane,
     translate_plane,
 )
+from kubeproof.conformance.failover.search.hazards import list_hazards
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.skew import account_for_skew
 from kubeproof.conformance.manifests.cluster.api import Api
@@ -49,6 +50,10 @@ REPLICAS_MAX = 5
 """A search grows up to this size, unless the user sets one."""
 FULL_REPLICAS_MAX = 8
 """With more replicas, a search for invariants would not get beyond its first steps."""
+PINNING = (
+    "the hazard pinned_pod, in which a crash of the scheduler leaves a pod of {} pending permanently; "
+    "`kubeproof help pinned_pod` says what prevents it"
+)
 
 
 @dataclass
@@ -144,7 +149,16 @@ class SearchPlan:
     reductions: list[str] = field(default_factory=list)
     not_modelled: list[str] = field(default_factory=list)
     hiding: dict[str, list[str]] = field(default_factory=dict)
-    """What is not modelled and can hide only one hazard, by the id of that. It is a gap if the hazard is forbidden."""
+    """What is not modelled, by the id of each property that it could change. It is a gap if that is a forbidden hazard."""
+    owners: Sequence[UserWorkload] = ()
+    """All workloads of the files, also those that the setting `workload` does not select."""
+
+    def omit(self, text: str, hidden: Iterable[str]) -> None:
+        """Note something that is not modelled, with the properties that it could change."""
+        if text not in self.not_modelled:
+            self.not_modelled.append(text)
+        for name in hidden:
+            self.hiding[name] = [*dict.fromkeys([*self.hiding.get(name, ()), text])]
 
 
 def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[str], limits: Limits) -> SearchPlan:
@@ -158,8 +172,10 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
     plan.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
     if cluster.plane:
         plan.account.extend(account_for_skew(cluster.plane))
-        plan.not_modelled += elections.list_unsearched_timers(cluster.plane)
-        plan.not_modelled += list_unsearched_addresses(cluster.plane)
+        for text in elections.list_unsearched_timers(cluster.plane):
+            plan.omit(text, elections.TIMED_PROPERTIES)
+        for text in list_unsearched_addresses(cluster.plane):
+            plan.omit(text, ["stranded_pod"])
     if cluster.left_out:
         plan.account.gaps.append(report_left_out(cluster.left_out))
     coordinated = [
@@ -188,8 +204,7 @@ def plan_searches(cluster: ClusterFiles, scenario: Scenario, stated: Collection[
         plan.searches.append(Search([validate_scenario("--set", built_in)]))
         plan.deeper += plan_second_delay(built_in, stated)
         if leases.omits_overlap(built_in):
-            plan.not_modelled.append(leases.OMITTED_OVERLAP)
-            plan.hiding["two_leaders"] = [leases.OMITTED_OVERLAP]
+            plan.omit(leases.OMITTED_OVERLAP, ["two_leaders"])
     plan.searches += takeovers
     return plan
 
@@ -246,7 +261,7 @@ class _Planner:
         timings = cluster.plane.list_timings(CONTROLLER_MANAGER) if cluster.plane else []
         api = Api(cluster.objects, limits, cluster.release, cluster.choice.unmodelled_minor)
         self._found = discover_owners(cluster.objects, api.admit, timings)
-        self._owners = self._found.owners
+        self._owners = plan.owners = self._found.owners
         self._invariants = self._assess_invariants()
 
     def add_searches(self) -> None:
@@ -361,9 +376,11 @@ class _Planner:
         self._plan.searches += main.split_faults()
         if least == smallest < sizes[0]:  # The reductions rely on this search.
             self._plan.searches += Search([build(smallest, [])], owner, activity, "smallest_size").split_faults()
-        if unmodelled := owner.list_unmodelled(is_detailed=bool(invariants)):
-            text = f"{join_with_and(unmodelled)} of {owner.ref}"
-            self._plan.not_modelled = [*dict.fromkeys([*self._plan.not_modelled, text])]
+        if omitted := owner.list_omissions(is_detailed=bool(invariants)):
+            hidden = {name for omission in omitted for name in omission.hides} & list_hazards(owner)
+            self._plan.omit(f"{join_with_and(omission.name for omission in omitted)} of {owner.ref}", hidden)
+        if owner.may_pin_pod:
+            self._plan.omit(PINNING.format(owner.ref), ())
 
     def _add_deeper(self, owner: UserWorkload, activity: Activity) -> None:
         smallest = self._build(owner, activity, owner.count_least_replicas(activity), [], is_reduced=True)
@@ -383,7 +400,7 @@ class _Planner:
         settings: dict[str, int | str] = {"nodes": nodes, **owner.count_budgets(activity, replicas)}
         scenario = _apply_settings(self._base, settings, self._stated)
         size = scenario.size | {"replicas": replicas}
-        if owner.ref.kind in ("CronJob", "DaemonSet"):
+        if owner.ref.kind in (*JOBS, "DaemonSet"):
             size["scalings"] = 0
         given = replace(given, is_revised=True, is_reduced=is_reduced)
         if (given.kind, activity) == ("Deployment", EVICTION) and not size["scalings"] and not invariants:

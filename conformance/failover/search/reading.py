@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from msgspec import structs
@@ -19,6 +20,7 @@ from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.readers.facts import LABELS, Facts, Tree, strip_sources
 from kubeproof.conformance.failover.inputs.reading import (
     Files,
+    build_spec,
     load_workloads,
     merge_files,
     open_files,
@@ -26,6 +28,7 @@ from kubeproof.conformance.failover.inputs.reading import (
     read_workloads,
 )
 from kubeproof.conformance.failover.inputs.records import SERVING, Setting
+from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.incidents.accounts import list_open_risks
 from kubeproof.conformance.manifests.left_out import find_unaccepted
@@ -75,6 +78,8 @@ class ClusterFiles:
     """Where the settings of the control plane are written."""
     description: Description = field(default_factory=Description)
     """It has the failures and limits of the table of outages, which a fix must not make worse."""
+    read_spec: Callable[[], ClusterSpec] | None = None
+    """Returns the input of the table of outages, without opening a pipe again."""
 
     @property
     def release(self) -> Release:
@@ -127,6 +132,7 @@ def read_cluster(
         known = {*map(os.path.realpath, paths)}
         named = [path for path in named if os.path.realpath(path) not in known]
         _add_workloads(cluster, given, files.facts, [*named, *charts], accepted, plane.version.label, limits)
+        cluster.read_spec = partial(build_spec, files, [*named, *charts], limits, check_release(release))
         return cluster
 
     return merge_files(files, check_release(release), build)

@@ -11,7 +11,9 @@ from typing import NamedTuple
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.failover.search import table
 from kubeproof.conformance.failover.search.budgets import OF_CONTROL_PLANE
+from kubeproof.conformance.failover.search.demands import account_for_hazards, account_for_invariants
 from kubeproof.conformance.failover.search.fixes.advice import add_fixes
 from kubeproof.conformance.failover.search.merging import list_deepened, list_size_gaps, merge_accounts, merge_details
 from kubeproof.conformance.failover.search.naming import list_own_names, use_own_names
@@ -24,12 +26,12 @@ from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How
+from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
 from kubeproof.conformance.systems.coordinated.properties import PERMANENT
@@ -39,12 +41,13 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import select_fo
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
+from kubeproof.conformance.systems.kubernetes.shrinking.omissions import PINNED_POD
 
 STATES_MAX = 150_000
 """A size without which a search has no verdict stops here, unless the user sets `replicas` or a time limit."""
 STEPPED_REPLICAS_MAX = 3
 """With more replicas, a state has too many moves to choose from by hand."""
-ALL_HAZARDS = (*HAZARDS, *ELECTION_HAZARDS)
+ALL_HAZARDS = (*HAZARDS, PINNED_POD, *ELECTION_HAZARDS)
 
 
 class Expectations(NamedTuple):
@@ -98,10 +101,12 @@ def choose_scenario(name: str, scenario: Scenario, stated: Sequence[str], expect
 
 def choose_names(
     name: str, scenario: Scenario, stated: Sequence[str], expected: Expectations, chosen: Scenario
-) -> dict[str, str]:
-    """Return the user's own names for what `choose_scenario` has `chosen`. Raises InvalidInput."""
+) -> tuple[dict[str, str], list[str]]:
+    """Return the user's own names for what `choose_scenario` has `chosen`, and its PodDisruptionBudgets. Raises InvalidInput."""
     cluster, plan = read_plan(name, scenario, stated, expected, Limits())
-    return list_own_names(plan.searches[0], chosen, cluster)
+    search = plan.searches[0]
+    budgets = [budget["metadata"]["name"] for budget in search.owner.budgets] if search.owner else []
+    return list_own_names(search, chosen, cluster), budgets
 
 
 def _select(search: Search) -> str:
@@ -122,6 +127,7 @@ def explore_files(
         cluster, plan = read_plan(name, scenario, stated, expected, limits)
     except LimitReached as limit:
         return report_gap(subject, "exploration", limit.make_gap(progress="while the files were read"))
+    reject_idle_settings(scenario, stated, [search.scenarios[0] for search in plan.searches])
     most = None if "replicas" in stated else STATES_MAX
     # Under a limit of memory, each search frees its own memos.
     with nullcontext() if limits.has_memory_limit else _share_memos(), open_sightings() as sightings:
@@ -136,11 +142,12 @@ def explore_files(
     for invariant in expected.configured:
         if invariant.written_kinds:
             account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"
-    looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
-    for hazard in forbidden:
-        account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}", (hazard,)) for text in plan.hiding.get(hazard, ())]
-        if hazard not in looked_for and not any(hazard in searched.scenario.forbid for searched in done):
-            account.outside[hazard] = "none of these workloads and faults has this hazard"
+    account.extend(account_for_hazards(forbidden, cluster, plan, done, stated))
+    named = [invariant for invariant in cluster.invariants if invariant not in expected.configured]
+    account.extend(account_for_invariants(named, cluster, plan, done))
+    if keys := table.list_keys(cluster, table.KEYS):
+        account.extend(table.consult_table(cluster, keys, limits))
+        details.assumed = [*(details.assumed or ()), table.state_scope(keys)]
     result = decide(account).make_result(subject, "exploration", details)
     if result.verdict is Verdict.HOLDS:
         result = replace(result, message=_warn_of_permanent_outages(done) or result.message)

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from typing import Any
 
 import msgspec
 from msgspec.structs import replace
 
+from kubeproof.conformance.failover.inputs.description import Description, read_seconds
 from kubeproof.conformance.failover.inputs.nodes import replace_nodes
-from kubeproof.conformance.failover.inputs.plane import Plane
+from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.failover.inputs.records import KUBELET
 from kubeproof.conformance.failover.search import invariants as of_invariants
+from kubeproof.conformance.failover.search import table
+from kubeproof.conformance.failover.search.hazards import demand_hazard, list_hazards, list_reachable
 from kubeproof.conformance.failover.search.reading import ClusterFiles
 from kubeproof.conformance.failover.search.result import Expectations, read_files
 from kubeproof.conformance.failover.sweep import control_plane, workloads
@@ -25,6 +29,7 @@ from kubeproof.conformance.failover.sweep.stories import (
 from kubeproof.conformance.manifests.cluster.api import Api
 from kubeproof.conformance.manifests.left_out import report_left_out
 from kubeproof.conformance.run.configuration import InvalidKey
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
@@ -35,6 +40,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.scenarios.sweeping import Fitted
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
+from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, demand_invariant, has_subject
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, Activity
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -50,8 +56,10 @@ from kubeproof.impl.release import MIXED
 NODES_MAX = 20
 PODS_MAX = 40
 """Each pod adds moments, and makes each branch longer."""
-OF_TABLE = ("require", "accept", "failures", "procedures", "operators", "clients", "service_clients")
-"""The keys of a description that only ask for rows and columns of the table of outages."""
+OF_TABLE = ("require", "failures", "procedures")
+"""The keys of a description that only the table of outages can check."""
+OF_COLUMNS = ("operators", "clients", "service_clients")
+"""The keys that describe processes which a sweep does not run. Only a limit makes them a demand."""
 PRESENT = (*workloads.SURROUNDINGS, *KINDS, "Node", "ControllerRevision")
 BUILT_IN = {"apiVersion": "apps/v1", "kind": "ReplicaSet"} | replicated(
     "web", 1, {"containers": [{"name": "main", "image": "app:1"}]}
@@ -69,8 +77,23 @@ def sweep_files(
     base = replace(scenario, files=[], invariants={}, release=cluster.choice.label)
     base.options = {"moments": COMMITS, **base.options}
     wanted = str(base.options.pop("workload", "")) if "workload" in stated else ""
-    fitted = _Fitter(cluster, base, stated, wanted, limits).fit()
+    fitter = _Fitter(cluster, base, stated, wanted, limits)
+    fitted = fitter.fit()
+    fitted.account.extend(fitter.account_for_hazards([*scenario.forbid, *how.forbids]))
+    fitted.account.demands += [demand_invariant(each) for each in cluster.invariants if each not in expected.configured]
+    if keys := table.list_keys(cluster, OF_TABLE):
+        fitted.account.extend(table.consult_table(cluster, keys, limits))
+        fitted.scope.append(table.state_scope(keys))
+    fitted.write_limits = _read_write_limits(cluster.description)
     return explore_sweep(name, base, limits, how, fitted)
+
+
+def _read_write_limits(description: Description) -> dict[str, float]:
+    """Return the limit for API writes in each story that the user has not accepted. The table reports an invalid one."""
+    with suppress(KeyError, InvalidKey):
+        limit_s = read_seconds(description.require[API_WRITES], ())
+        return {name: limit_s for name in description.stories if name not in description.accept}
+    return {}
 
 
 class _Fitter:
@@ -84,6 +107,9 @@ class _Fitter:
         for key in ("nodes", "masters", "topology") if cluster.plane else ("nodes",):
             if key in stated:
                 raise InvalidInput("--set", None, f"{key}: expected none with these files; a description has the machines")
+        self._owners: Sequence[UserWorkload] = ()
+        self._reachable: set[str] = set()
+        """The hazards of the workloads that their selected changes can have."""
         self._plane = cluster.plane or self._assume_plane()
 
     def fit(self) -> Fitted:
@@ -101,7 +127,7 @@ class _Fitter:
         self._fitted.account.gaps += [Gap(GapKind.UNREAD, text) for name, text in cluster.gaps if name == "workloads"]
         if cluster.left_out:
             self._fitted.account.gaps.append(report_left_out(cluster.left_out))
-        if keys := [f"`{key.replace('_', '-')}`" for key in OF_TABLE if getattr(cluster.description, key)]:
+        if keys := [f"`{key.replace('_', '-')}`" for key in table.list_keys(cluster, OF_COLUMNS)]:
             self._fitted.scope.append(
                 f"a sweep does not check {join_with_and(keys)} of the description; `kubeproof failover` does"
             )
@@ -112,6 +138,11 @@ class _Fitter:
         if stories or not cluster.description.stories or "fault" in self._stated:
             self._add_workloads(stories)
         return self._fitted
+
+    def account_for_hazards(self, forbidden: Collection[str]) -> Account:
+        """Return a demand for each forbidden hazard that only the workloads or changes which are not swept can have."""
+        omitted = {hazard for owner in self._owners for hazard in list_hazards(owner)} - self._reachable
+        return Account(demands=[demand_hazard(hazard, self._owners) for hazard in forbidden if hazard in omitted])
 
     def _add_gap(self, reason: str, properties: tuple[str, ...] | None = None) -> None:
         self._fitted.account.gaps.append(Gap(GapKind.UNREAD, reason, properties))
@@ -164,6 +195,7 @@ class _Fitter:
         cluster = self._cluster
         objects = self._list_objects()
         found = discover_owners(objects, Api(objects, self._limits, cluster.release, cluster.choice.unmodelled_minor).admit)
+        self._owners = found.owners
         for ref, reason in found.unmodelled.items():
             self._add_gap(f"{ref} is not swept: {reason}")
         self._fitted.scope += [f"nothing happens to {ref}, as {reason}" for ref, reason in found.idle.items()]
@@ -198,13 +230,18 @@ class _Fitter:
                     continue
                 absent = [owner.ref] if activity == CREATION else []
                 running = [value for ref, value in prepared.items() if ref.kind not in JOBS and ref not in absent]
-                table = self._select_invariants(invariants, owner, activity, stories)
+                selected = self._select_invariants(invariants, owner, activity, stories)
+                kinds = collect_kinds([*surroundings, *running, owner.value])
+                selected = [invariant for invariant in selected if has_subject(invariant, kinds)]
+                self._fitted.account.used.update(map(demand_invariant, selected))
+                self._reachable |= list_reachable(owner, activity)
+                written = of_invariants.write_table(selected)
                 for name, change in workloads.list_changes(owner, prepared[owner.ref], activity):
                     has_faults = not cluster.description.stories or "fault" in self._stated
                     given = Given(
                         name, plane, [*map(_reduce_node, nodes)], [*surroundings, *running], change, stories, has_faults
                     )
-                    self._fitted.scenarios.append(replace(self._base, given=_convert_to_json(given), invariants=table))
+                    self._fitted.scenarios.append(replace(self._base, given=_convert_to_json(given), invariants=written))
         if found.owners and not self._fitted.scenarios:
             raise InvalidInput(
                 "--set workload", None, explain_unknown_value("/".join(sorted(self._wanted)), dict.fromkeys(names))
@@ -228,16 +265,15 @@ class _Fitter:
         owner: UserWorkload,
         activity: Activity,
         stories: dict[str, list[StoryStep]],
-    ) -> dict[str, Any]:
+    ) -> list[Invariant]:
         """Return those that a search would check. Unlike there, an eventual one also holds at the end of a creation."""
         loses_nodes = any(self._plane.workers.intersection(step.hosts) for steps in stories.values() for step in steps)
-        selected = [
+        return [
             invariant
             for invariant in invariants
             if of_invariants.applies(invariant, owner, activity, loses_nodes=loses_nodes, is_selected=activity in self._wanted)
             or (invariant.is_eventual and activity == CREATION and not invariant.events and invariant.may_observe(owner.value))
         ]
-        return of_invariants.write_table(selected)
 
 
 def _is_out_of_service(node: Json) -> bool:

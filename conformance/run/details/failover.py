@@ -16,7 +16,7 @@ TWO_LEADERS = "two-leaders"
 STUCK_CLIENTS = "stuck_clients"
 """The hazard that the cluster may never recover from one process that runs, but does not serve."""
 LONG_OUTAGE = "long_outage"
-"""The hazard that the cluster recovers from a lasting fault of one process, but may exceed a limit."""
+"""An outage that exceeds a limit. That always fails the check, but users may still forbid it."""
 OUTAGE_HAZARDS = (STUCK_CLIENTS, LONG_OUTAGE)
 
 
@@ -140,7 +140,7 @@ class Excess(Struct):
     is_accepted: bool = False
     """Whether the user accepts it."""
     hazard: str = ""
-    """`stuck_clients` or `long_outage` if it is only a hazard, and so fails nothing."""
+    """`stuck_clients` if it is only a hazard, and so fails nothing."""
 
 
 class FailoverHazard(Struct):

@@ -5,6 +5,8 @@
     quotas      how many further pods its namespace admits
     deadlines   whether the Jobs of a CronJob end in time
     owners      one workload at its real size, and what the model takes of it at a smaller one
+    neighbours  what other workloads can do to its pods
+    omissions   what its model can lack, and which properties that hides
     survey      a short search for the hazards of workloads, which `kubeproof failover` and `kubeproof manifests` print
 
 `kubeproof explore failover FILE...` (conformance/failover/search) searches the same models completely.

@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.shrinking.neighbours import note_neighbours
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload, get_job_spec
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import Surroundings, find_placement
 from kubeproof.conformance.systems.kubernetes.shrinking.quotas import measure_headroom
@@ -58,6 +59,7 @@ def discover_owners(objects: Sequence[Json], admit: Admit, timings: Sequence[Tim
             owner.headroom = measure_headroom(owner.pod, quotas, _list_present(owner, found), has_claims=has_claims)
             if any(ref.namespace == owner.ref.namespace for ref in found.unmodelled):
                 owner.headroom = owner.headroom._replace(is_complete=False)
+    note_neighbours(found.owners, cluster)
     return found
 
 

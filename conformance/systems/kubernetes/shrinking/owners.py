@@ -34,7 +34,9 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import C
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, make_claim_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.shrinking import omissions
 from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import measure_slack
+from kubeproof.conformance.systems.kubernetes.shrinking.omissions import Omission
 from kubeproof.conformance.systems.kubernetes.shrinking.placement import PREFERRED, Placement, Surroundings
 from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom
 
@@ -78,6 +80,8 @@ class UserWorkload:
     headroom: Headroom = field(default_factory=Headroom)
     timings: Sequence[Timing] = ()
     """The timers with which its controller managers are elected, if the files have them."""
+    of_neighbours: Sequence[Omission] = ()
+    """What other workloads can do to its pods."""
 
     @property
     def ref(self) -> Ref:
@@ -125,7 +129,7 @@ class UserWorkload:
         if autoscalers:
             least = autoscalers[0]["spec"].get("minReplicas", 1)
             most = autoscalers[0]["spec"]["maxReplicas"]
-        elif not self._deletes_claims:
+        elif not self.deletes_claims:
             return []
         most = min(most, self.placement.capacity)
         if self.headroom.spare is not None:
@@ -138,7 +142,8 @@ class UserWorkload:
         return measure_slack(self.value, self.timings) if self.ref.kind == "CronJob" else None
 
     @property
-    def _deletes_claims(self) -> bool:
+    def deletes_claims(self) -> bool:
+        """Whether a scale-down deletes the claims of its pods."""
         spec = self.value["spec"]
         policy = fields.at(spec, "persistentVolumeClaimRetentionPolicy", "whenScaled")
         return bool(spec.get("volumeClaimTemplates")) and policy == DELETE
@@ -157,20 +162,34 @@ class UserWorkload:
         if self.scale_steps and self.ref.kind != "DaemonSet":
             yield SCALING
 
-    def list_unmodelled(self, *, is_detailed: bool) -> list[str]:
+    def list_omissions(self, *, is_detailed: bool) -> list[Omission]:
         """Return what it has, and its model lacks."""
         spec = get_job_spec(self.value)
-        names = self._list_obstacles(is_detailed=is_detailed)
-        names += [name for name in UNMODELLED_IN_JOBS if name in spec]
-        if self.slack_s:
-            names.remove(DEADLINE)
+        found = [*self.placement.other_rules, *self.of_neighbours]
+        if not self.headroom.is_complete:
+            found.append(omissions.QUOTA)
+        if not is_detailed and any(rule["whenUnsatisfiable"] == "DoNotSchedule" for rule in self.placement.spread):
+            found.append(omissions.SPREAD)
+        if self.placement.apart and self.ref.kind == "DaemonSet":
+            found.append(omissions.DAEMONS_APART)
+        settings = [name for name in UNMODELLED_IN_JOBS if name in spec and not (name == DEADLINE and self.slack_s)]
+        found += map(omissions.omit_job_setting, settings)
         if self.budgets and (len(self.budgets) > 1 or self.ref.kind in JOBS or self._shares_budget()):
-            names.append("a budget that it shares" if len(self.budgets) == 1 else "several budgets")
+            found.append(omissions.SHARED_BUDGET if len(self.budgets) == 1 else omissions.SEVERAL_BUDGETS)
         if 0 in (self.value["spec"].get("successfulJobsHistoryLimit"), self.value["spec"].get("failedJobsHistoryLimit")):
-            names.append("the deletion of finished Jobs")
+            found.append(omissions.DELETED_JOBS)
         if self._omits_toleration():
-            names.append("the toleration for a lost node's NoSchedule")
-        return names
+            found.append(omissions.TOLERATION)
+        return [*dict.fromkeys(found)]
+
+    @property
+    def may_pin_pod(self) -> bool:
+        """Whether one of its pods can take the only node that the claim of another allows."""
+        return omissions.VOLUMES in self.placement.other_rules and self._competes_for_nodes()
+
+    def can_fill_node(self) -> bool:
+        """Whether one of its pods can get the last slot of a node."""
+        return any(self._choose_few_nodes(activity, self.replicas).pods_per_node == 1 for activity in self.list_activities())
 
     def count_least_replicas(self, activity: Activity) -> int:
         """Return the fewest replicas with which an activity still does what it does at the real size."""
@@ -188,7 +207,7 @@ class UserWorkload:
             deletions = 1
         scalings = 0
         if activity == SCALING:
-            scalings = 2 if self._deletes_claims else 1  # A claim is at risk only if its pod returns.
+            scalings = 2 if self.deletes_claims else 1  # A claim is at risk only if its pod returns.
         budgets = {"deletions": deletions, "scalings": scalings}
         if self.headroom.spare == 0:
             budgets["delays"] = 2  # With one, a full quota would seem to stop a surplus pod: the other is its stale recount.
@@ -202,8 +221,9 @@ class UserWorkload:
         peak = replicas + (activity == SCALING and 1 in self.scale_steps)
         nodes = self._choose_few_nodes(activity, peak) if read_labels is None else self._choose_real_nodes(peak, read_labels)
         unchecked = {}
-        if obstacles := self._list_obstacles(is_detailed=read_labels is not None):
-            unchecked[CONVERGES] = f"the model lacks {join_with_and(obstacles)} of {self.ref}: `kubeproof manifests` checks that"
+        omitted = self.list_omissions(is_detailed=read_labels is not None)
+        if obstacles := [omission.name for omission in omitted if CONVERGES in omission.hides]:
+            unchecked[CONVERGES] = f"the model lacks {join_with_and(obstacles)} of {self.ref}, which can keep a pod from running"
         budget = None
         if activity == EVICTION:
             written = self.budgets[0]
@@ -240,16 +260,6 @@ class UserWorkload:
         others = [value for kind in KINDS for value in self._list_neighbours(kind) if not fields.controller(value)]
         lasting = [value for value in others if value["kind"] not in JOBS and value["spec"].get("replicas") != 0]
         return sum(fields.selects(selector, fields.labels(value["spec"]["template"])) for value in lasting) > 1
-
-    def _list_obstacles(self, *, is_detailed: bool) -> list[str]:
-        """Return what could keep a pod from running, and the model lacks."""
-        is_spread = any(rule["whenUnsatisfiable"] == "DoNotSchedule" for rule in self.placement.spread)
-        obstacles = [*self.placement.other_rules]
-        if not self.headroom.is_complete:
-            obstacles.append("the ResourceQuota")
-        if is_spread and not is_detailed:
-            obstacles.append("topology spread")
-        return obstacles
 
     def _shrink_quota(self, replicas: int) -> Quota | None:
         """Return its quota with as many pods to spare, unless that also admits a new version from each of two leaders."""
@@ -288,9 +298,9 @@ class UserWorkload:
             if name in spec and activity == ROLLOUT:
                 shrunk[name] = {"type": spec[name]["type"]} | ({"rollingUpdate": limits} if limits else {})
         claims = [escape_name(fields.name(claim)) for claim in spec.get("volumeClaimTemplates", ())]
-        if claims and (has_all_claims or (activity == SCALING and self._deletes_claims)):
+        if claims and (has_all_claims or (activity == SCALING and self.deletes_claims)):
             shrunk["volumeClaimTemplates"] = [*map(make_claim_template, claims if has_all_claims else claims[:1])]
-            shrunk["persistentVolumeClaimRetentionPolicy"] = {"whenScaled": DELETE if self._deletes_claims else "Retain"}
+            shrunk["persistentVolumeClaimRetentionPolicy"] = {"whenScaled": DELETE if self.deletes_claims else "Retain"}
         return shrunk
 
     def _shrink_job(self, replicas: int) -> Json:

@@ -14,6 +14,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_P
 from kubeproof.conformance.systems.kubernetes.model.objects import LABELS
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.shrinking import omissions
+from kubeproof.conformance.systems.kubernetes.shrinking.omissions import Omission
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.requests import allocatable, requests
 
@@ -57,9 +59,12 @@ class Placement(NamedTuple):
     """The terms of its required anti-affinity that select its own pods."""
     preferred: list[Json]
     spread: list[Json]
-    other_rules: list[str]
+    other_rules: list[Omission]
     """The rules that the model lacks, and that could leave a pod without a node."""
     has_host_port: bool
+    node_names: frozenset[str]
+    share: float
+    """The part of a node that one pod takes, on average."""
 
     @property
     def topology_keys(self) -> set[str]:
@@ -94,15 +99,15 @@ def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemo
         if _occupies_node(other) and fields.labels(pod).items() <= fields.labels(other).items():
             own[fields.node_of(other)].update(_compute_needs(other))
     nodes = []
-    slots = 0
+    counts = []
     for node in cluster.select("Node"):
         free = cluster.free[fields.name(node)]
         held = own[fields.name(node)]
         count = min((free[name] + held[name]) // amount for name, amount in needs.items())
         if count > 0 and _may_run(pod, node, is_daemon=is_daemon):
             nodes.append(node)
-            slots += min(count, PODS_PER_NODE_MAX)
-    per_node = slots // max(1, len(nodes))
+            counts.append(count)
+    per_node = sum(min(count, PODS_PER_NODE_MAX) for count in counts) // max(1, len(nodes))
     # The scheduler and the kubelet treat a host port as they treat a resource of which a node has one.
     has_host_port = any(port.get("hostPort") for container in pod["spec"]["containers"] for port in container.get("ports", ()))
     if has_host_port:
@@ -118,6 +123,8 @@ def find_placement(pod: Json, template: Json, cluster: Surroundings, *, is_daemo
         [_rewrite(rule, "maxSkew", "whenUnsatisfiable", "minDomains") for rule in spread if _selects(rule, pod)],
         [*_list_other_rules(pod, template)],
         has_host_port,
+        frozenset(map(fields.name, nodes)),
+        len(nodes) / max(1, sum(counts)),
     )
 
 
@@ -146,16 +153,16 @@ def _rewrite(term: Json, *kept: str) -> Json:
     return rewritten | {"matchLabelKeys": keys} if keys else rewritten
 
 
-def _list_other_rules(pod: Json, template: Json) -> Iterator[str]:
+def _list_other_rules(pod: Json, template: Json) -> Iterator[Omission]:
     spec = template["spec"]
     required = fields.items(spec, "affinity", "podAntiAffinity", fields.REQUIRED)
     if fields.items(spec, "affinity", "podAffinity", fields.REQUIRED):
-        yield "pod affinity"
+        yield omissions.POD_AFFINITY
     if not all(_selects(term, pod) for term in required):
-        yield "anti-affinity to other pods"
-    if spec.get("schedulingGates"):
-        yield "scheduling gates"
-    if spec.get("resourceClaims"):
-        yield "resource claims"
-    if any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in spec.get("volumes", ())):
-        yield "volumes"
+        yield omissions.OTHER_PODS
+    yield from (omission for name, omission in omissions.OF_POD_SPEC.items() if spec.get(name))
+    if fields.at(template, "metadata", "finalizers"):
+        yield omissions.FINALIZERS
+    # Only the pod has the volumes that a StatefulSet adds.
+    if any("persistentVolumeClaim" in volume or "ephemeral" in volume for volume in fields.items(pod, "spec", "volumes")):
+        yield omissions.VOLUMES

@@ -45,11 +45,16 @@ def disable(release: Release, behaviour: Behaviour) -> Release:
     return cast(Release, _Gated(release, frozenset([behaviour]))) if release.has(behaviour) else release
 
 
+def name_consistency_gate(collection: str) -> str:
+    """Return the gate of the controller that creates the pods of a kind of workload."""
+    return f"StaleControllerConsistency{_POD_OWNERS[collection]}"
+
+
 def apply_gates(release: Release, text: str, collection: str) -> Release:
     """Return a release as it behaves for a kind of workload, with gates such as `WatchListClient=true`. Raises InvalidInput."""
     behaviours = {
         WATCH_LIST: Behaviour.SCHEDULER_STARTS_CONSISTENTLY,
-        f"StaleControllerConsistency{_POD_OWNERS[collection]}": Behaviour.OWN_WRITES_AWAITED,
+        name_consistency_gate(collection): Behaviour.OWN_WRITES_AWAITED,
     }
     toggled = set()
     for entry in filter(None, text.split(",")):
