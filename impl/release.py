@@ -42,9 +42,11 @@ and its hash of a pod template is the same in all releases.
 - 1.36 (API server): A resize may add `spec.resources`. The scheduler's role may create and delete ResourceClaims.
 - 1.36 (scheduler, controllers): ImageLocality counts image volumes. Queueing hints consider nominated pods. A StatefulSet
   counts available pods without a delay.
-- 1.37 (API server): The node name in a binding is validated. A CSINode has an empty `status`, with its subresource.
+- 1.37 (API server): The node name in a binding is validated. A CSINode has an empty `status`, with its subresource. An object
+  whose namespace has been deleted can still be updated (k/k#140661).
 - 1.37 (scheduler, controllers): ImageLocality weighs an image volume like a container. A Deployment with `Recreate` is synced
-  at each deletion of a pod, as in the reference in all releases.
+  at each deletion of a pod, as in the reference in all releases. The scheduler retries a binding after a transient error
+  (k/k#138855).
 
 That list may be incomplete. It comes from the changelogs, and from a comparison of the sources of leader election, roles,
 validation, some scheduler plugins, and the controllers of workloads, nodes, PDBs, namespaces and garbage collection.
@@ -682,6 +684,12 @@ class Behaviour(Enum):
         "pkg/apis/core/validation/validation.go",
         is_in_mix=True,
         gates=("RelaxedServiceNameValidation",),
+    )
+    CEL_LIST_FUNCTIONS = Row(
+        Release.V1_35,
+        "A new CEL expression may use `distinct`, `flatten`, `reverse`, `slice`, `sort`, `sortBy` and `lists.range`.",
+        "staging/src/k8s.io/apiserver/pkg/cel/environment/base.go",
+        is_in_mix=True,
     )
     STRICT_ADDRESSES = Row(
         Release.V1_36,

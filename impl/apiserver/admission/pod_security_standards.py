@@ -24,6 +24,7 @@ SYSCTLS = {
     "net.ipv4.ip_local_reserved_ports": 27,
     **{f"net.ipv4.tcp_{each}": 29 for each in ("keepalive_time", "fin_timeout", "keepalive_intvl", "keepalive_probes")},
     **{f"net.ipv4.tcp_{each}": 32 for each in ("rmem", "wmem")},
+    **{f"net.ipv4.tcp_{each}": 37 for each in ("slow_start_after_idle", "notsent_lowat")},  # k/k#138389
 }
 SECCOMP_ANNOTATION = "seccomp.security.alpha.kubernetes.io/"
 HANDLERS = "livenessProbe", "readinessProbe", "startupProbe", "lifecycle.postStart", "lifecycle.preStop"

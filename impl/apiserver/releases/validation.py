@@ -12,6 +12,7 @@ from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.registry import job_status
 from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fields, find_pod_fields
 from kubeproof.impl.apiserver.releases.legacy_addresses import normalize_addresses
+from kubeproof.impl.apiserver.releases.list_functions import check_list_functions
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Behaviour, Older, Release
 
@@ -71,6 +72,8 @@ def _forbid_change_of_class(cause: Cause) -> Cause:
 def _check_object(value: Object, resource: str, release: Release) -> Iterator[Cause]:
     if not release.has(Behaviour.RELAXED_SERVICE_NAMES):
         yield from _check_service_names(value, resource)
+    if not release.has(Behaviour.CEL_LIST_FUNCTIONS):
+        yield from check_list_functions(value, resource)
     if not release.has(Behaviour.RESTART_ALL_CONTAINERS):
         yield from _check_restart_rules(value, resource)
     if release.has(Behaviour.TEMPLATE_IMAGE_REFERENCE_REQUIRED) and resource != "pods":

@@ -241,6 +241,25 @@ def test_the_server_of_an_earlier_run_lets_a_grace_period_end_in_the_past():
     assert shorten_grace_period(Release.V1_36, 2, after_s=5, exact_grace_periods=False) == (2, 2)
 
 
+@experiment(Behaviour.CEL_LIST_FUNCTIONS, having=[201] * 16, lacking=[422] * 14 + [201] * 2)
+def use_functions_of_lists(release):
+    """What 1.34 lacks is what kube-apiserver 1.34.3 refuses."""
+    calls = ["distinct()", "sort()", "sortBy(x, -x)", "slice(0, 1)", "reverse()"]
+    lists = [*[f"[1].{call}" for call in calls], "[[1]].flatten()", "lists.range(1)", "['a.sort()'].filter(sort, [1].isSorted())"]
+    codes = []
+    for rule in [f"{each}.size() > 0" for each in lists]:
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-validations": [{"rule": rule}]}}
+        spec = {"group": "a.example", "scope": "Cluster", "names": {"plural": "gates", "kind": "Gate"}}
+        spec["versions"] = [{"name": "v1", "served": True, "storage": True, "schema": schema}]
+        definitions = requests.Resource("/apis/apiextensions.k8s.io/v1", "customresourcedefinitions")
+        codes.append(Server(release).create(definitions, spec, "gates.a.example", "").code)
+        selected = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}
+        policy = {"matchConstraints": {"resourceRules": [selected]}, "validations": [{"expression": rule}]}
+        policies = requests.Resource("/apis/admissionregistration.k8s.io/v1", "validatingadmissionpolicies")
+        codes.append(Server(release).create(policies, policy, "rule", "").code)
+    return codes
+
+
 @experiment(Behaviour.STORAGE_CLASS_CHANGES_INVALID, having=["FieldValueInvalid"], lacking=["FieldValueForbidden"])
 def change_the_provisioner_of_a_class(release):
     server = Server(release)

@@ -72,6 +72,8 @@ def test_each_control_finds_its_violation(changed: dict[str, Any], level: str, r
     ("changed", "since"),
     [
         (spec(securityContext={"sysctls": [{"name": "net.ipv4.tcp_rmem"}]}), 32),
+        (spec(securityContext={"sysctls": [{"name": "net.ipv4.tcp_notsent_lowat"}]}), 37),
+        (spec(securityContext={"sysctls": [{"name": "net.ipv4.tcp_slow_start_after_idle"}]}), 37),
         (spec({"seLinuxOptions": {"type": "container_engine_t"}}), 31),
         (spec({"runAsNonRoot": None, "runAsUser": 0}, hostUsers=False), 35),
         (PLAIN | {"os": {"name": "windows"}, "securityContext": {"runAsNonRoot": True}}, 25),
