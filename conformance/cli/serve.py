@@ -302,7 +302,7 @@ def serve(
     def ready(url: str, config: Path) -> None:
         click.echo(f"{url} is ready: kubectl --kubeconfig {make_printable(str(config))} get namespaces")
 
-    with load_configuration(config, plugins, Limits()) as configuration:
+    with load_configuration(config, plugins, Limits()) as (configuration, _):
         options = server.Options(
             address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=choice.model
         )

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -21,21 +21,28 @@ from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration
 from kubeproof.impl.scheduler.plugins import PLUGINS
 
 
+class Loaded(NamedTuple):
+    """A configuration, and the names of the user's plugins, which it need not enable."""
+
+    configuration: Configuration
+    custom: tuple[str, ...]
+
+
 @contextmanager
-def load_configuration(config: str | None, plugins: str | None, limits: Limits) -> Iterator[Configuration]:
+def load_configuration(config: str | None, plugins: str | None, limits: Limits) -> Iterator[Loaded]:
     """Read a configuration, if there is one, and the plugins in a Python file. Raises InvalidInput.
 
     Without a configuration, all these plugins are enabled in addition to the default ones. Their module stays imported while the
     context lasts, and an error that they raise there names their line.
     """
     with ExitStack() as stack:
-        custom = _import_plugins(plugins, stack) if plugins else {}
-        value = _read_value(config, limits) if config else _enable_all(custom)
+        custom = {} if plugins is None else _import_plugins(plugins, stack)
+        value = _enable_all(custom) if config is None else _read_value(config, limits)
         try:
             configuration = read(value, {**PLUGINS, **custom})
         except InvalidConfiguration as error:
             raise InvalidInput(config or plugins or "", None, str(error)) from None
-        yield configuration
+        yield Loaded(configuration, tuple(custom))
 
 
 def _read_value(path: str, limits: Limits) -> Any:

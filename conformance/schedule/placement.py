@@ -37,6 +37,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.blame import blame_fields, locate_field
 from kubeproof.conformance.schedule.configuration import load_configuration
+from kubeproof.conformance.schedule.demands import account_for_dumps, account_for_plugins, account_for_pod
 from kubeproof.conformance.schedule.installation import Attempt, Installed, build_snapshot, install
 from kubeproof.conformance.systems.kubernetes.inputs.admission import make_object_error
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
@@ -98,7 +99,8 @@ def place(
     """
     started = time.perf_counter()
     try:
-        dump = [*read_manifests(files, limits)]
+        dumps = {file: [*read_manifests([file], limits)] for file in dict.fromkeys(files)}
+        dump = [manifest for own in dumps.values() for manifest in own]
         choice = choose_release(release, list_reported_versions(dump))
         decoder = Decoder(is_strict=False, choice=choice)
         cluster = decoder.decode_all(dump)
@@ -106,7 +108,7 @@ def place(
         if not any(found.kind.name == "Node" for found in (*cluster, *manifest)):
             raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
         workloads = [found for found in manifest if find_pod_template(found.value)]
-        with redirect_stdout(sys.stderr), load_configuration(config, plugins, limits) as configuration:
+        with redirect_stdout(sys.stderr), load_configuration(config, plugins, limits) as (configuration, custom):
             profiles = [
                 profile._replace(bugs=CORRECT) if without_bugs else profile
                 for profile in configuration.with_release(choice.model).profiles
@@ -123,6 +125,9 @@ def place(
         return report_gap(wanted, KIND, limit.make_gap(), seconds=time.perf_counter() - started)
     _require_admitted(installed, workloads)
     account = _build_account(installed)
+    account.extend(account_for_pod(wanted, installed))
+    account.extend(account_for_dumps(dumps, cluster, {found.ref for found in manifest}))
+    account.extend(account_for_plugins(custom, [each.decision.state.profile for each in installed.attempts.values()] or profiles))
     example = _choose_example(installed)
     summary, *replicas = _summarize(account, example, installed, workloads)
     notes = [*replicas]
@@ -144,7 +149,10 @@ def place(
     details.release = choice.model.label
     details.cluster_release = choice.cluster_release
     details.ignored = dict(decoder.ignored)
-    return decide(account).make_summary(wanted, KIND, details, message=message, seconds=time.perf_counter() - started)
+    decision = decide(account)
+    if decision.unmet and not (account.findings or account.gaps):
+        message = decision.explain()
+    return decision.make_summary(wanted, KIND, details, message=message, seconds=time.perf_counter() - started)
 
 
 # ---- what is placed
