@@ -27,6 +27,7 @@ from kubeproof.conformance.manifests.accepted import (
 )
 from kubeproof.conformance.manifests.apart import note_apart
 from kubeproof.conformance.manifests.base import Base, render_application
+from kubeproof.conformance.manifests.chart_demands import report_unused
 from kubeproof.conformance.manifests.cluster.workloads import KINDS
 from kubeproof.conformance.manifests.discovery import Versions, find_versions, name_some
 from kubeproof.conformance.manifests.events import parse_event, resolve_aliases
@@ -43,6 +44,7 @@ from kubeproof.conformance.manifests.incidents.results import (
 )
 from kubeproof.conformance.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.manifests.joints import Joint, Member, Sharing, relates_applications, share_invariants
+from kubeproof.conformance.manifests.ledger import record, record_values
 from kubeproof.conformance.manifests.left_out import (
     describe,
     is_accepted,
@@ -85,12 +87,11 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.api_choices import read_choices
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
@@ -99,6 +100,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RE
 from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_applications
 from kubeproof.conformance.systems.kubernetes.invariants.static import explain_unapplied, list_resources, select_for
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.executor import Executor
@@ -203,17 +205,21 @@ def prepare_applications(
         else:
             versions = find_versions(settings, limits, downloads)
             sharing = _share_invariants(versions, invariants, settings, limits)
+        applications = [*base.discovered] if base else [new for new, _ in versions]
+        unmet = report_unused(settings, applications, [old for _, old in versions if old], limits)
     except LimitReached as limit:
         return [_report_limit(settings.subject, limit, started)]
     explorer = Explorer(executor, progress, tell)
     if base:
         explorer = base.explorer = base.explorer or explorer
-    applications = [*base.discovered] if base else [new for new, _ in versions]
+    record(account_for_applications(invariants, applications))
+    if any(application.chart for application in applications):  # Helm takes it for the release, wherever the objects go.
+        record_values("namespace", filter(None, [settings.namespace]))
     entries = [*map(Application, other_entries)]
     check = _Check(settings, invariants, [*accepted], out, explorer, suggest, base, is_configured, applications, entries)
     if len(versions) == 1 and not (base or versions[0][0].owner):
-        return _prepare_application(check, settings.subject, *versions[0], limits)
-    return _prepare_several(check, versions, sharing, limits)
+        return [*_prepare_application(check, settings.subject, *versions[0], limits), *unmet]
+    return [*_prepare_several(check, versions, sharing, limits), *unmet]
 
 
 def _share_invariants(versions: Versions, invariants: Sequence[Invariant], settings: Settings, limits: Limits) -> Sharing:
@@ -577,7 +583,7 @@ def read_application(
     needs_workload: bool = True,
 ) -> Inputs:
     """Render and read an application. A chart gets these further values. Raises InvalidInput and LimitReached."""
-    printed = [_run_chart_command(settings.command, limits)] if settings.command else []
+    printed = [run_command(settings.command, limits)] if settings.command else []
     rendered = [*printed, *application.render(limits, values, settings.namespace)]
     deployed = old.render(limits, None, settings.namespace) if old else []
     read = partial(
@@ -615,15 +621,8 @@ def read_application(
         skipped.append(f"what neither Flux nor Argo CD deploys: {name_some(application.undeployed)}")
     assumptions = (*application.assumptions, *inputs.assumptions)
     if application.chart and inputs.choice.is_reported and inputs.choice != application.choice:
-        assumptions += (f"Helm has rendered the chart for its default version; give --release {inputs.choice.label}",)
+        assumptions += (f"the chart is rendered for the default version of Kubernetes; give --release {inputs.choice.label}",)
     return replace(inputs, application=application, assumptions=assumptions, not_modelled=(*inputs.not_modelled, *skipped))
-
-
-def _run_chart_command(command: str, limits: Limits) -> Printed:
-    """Return the output of a command, with the templates of the chart that it renders, if any."""
-    printed = run_command(command, limits)
-    chart = find_chart(command)
-    return printed._replace(choices=read_choices(chart, printed.text)) if chart else printed
 
 
 def _declare_services(application: Application) -> list[Acceptance]:

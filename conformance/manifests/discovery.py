@@ -14,6 +14,7 @@ from pathlib import Path
 
 import msgspec
 
+from kubeproof.conformance.manifests.ledger import record_values
 from kubeproof.conformance.manifests.reading import NAMED_MAX
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.english import format_count, join_with_and
@@ -27,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import (
     find_deployed_values,
     find_predecessor,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import list_options
+from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
@@ -35,10 +36,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners, has_owners, number_namesakes
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
+from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions, may_report_versions
 
-UNASSIGNED = "it has the values that its deployer gives it: --set and --set-string do not override these"
 Versions = list[tuple[Application, Application | None]]
 """Applications, each with its deployed version unless it is new."""
 
@@ -50,8 +51,14 @@ def discover(settings: Settings, limits: Limits, store: ChartStore, checkout: Ch
 
 def is_excluded(name: str, settings: Settings) -> bool:
     """Return whether the user excludes a path or an application."""
-    patterns = [os.path.normpath(pattern) + ending for pattern in settings.exclude for ending in ("", "/*", " *")]
-    return any(fnmatchcase(os.path.normpath(name), pattern) for pattern in patterns)
+    matching = [
+        pattern
+        for pattern in settings.exclude
+        if any(fnmatchcase(os.path.normpath(name), os.path.normpath(pattern) + ending) for ending in ("", "/*", " *"))
+    ]
+    if matching:
+        record_values("exclude", matching)
+    return bool(matching)
 
 
 def is_covered(file: Path, settings: Settings) -> bool:
@@ -85,28 +92,17 @@ def discover_all(settings: Settings, limits: Limits, store: ChartStore, checkout
         names = [application.name, *application.chart.values] if application.chart else [application.name]
         if all(map(is_wanted, names)) and (files or application.chart or application.kustomization or settings.command):
             found.append(replace(application, files=files, namespace=settings.namespace, deployer=deployer))
-    assignments = list_options(settings.set, settings.set_string)
-    found = _assign_values(found, assignments)
+    overrides = Overrides(tuple(settings.values), read_assignments(settings.set, settings.set_string))
+    found = [replace(each, chart=each.chart and each.chart._replace(assignments=overrides.assignments)) for each in found]
     releases: list[Application] = []
     helmfiles = [file for file in find_helmfiles(settings.files, limits) if is_wanted(str(file))]
     release = choose_release(settings.release, _peek_at_cluster(found, settings, limits, has_helmfiles=bool(helmfiles)))
-    if helmfiles and not (settings.values or assignments or settings.command):
-        repository = Repository(
-            checkout or find_checkout(helmfiles[0]), store, limits, [Path(path).resolve() for path in settings.files], release
-        )
+    if helmfiles and not settings.command:
+        folders = [Path(path).resolve() for path in settings.files]
+        repository = Repository(checkout or find_checkout(helmfiles[0]), store, limits, folders, release, overrides)
         releases, found = follow_helmfiles(found, helmfiles, repository)
-    found = [*number_namesakes(releases), *follow_owners(found, settings.files, limits, store, checkout, release, releases)]
-    if assignments:
-        found = [replace(each, assumptions=(*each.assumptions, UNASSIGNED)) if each.owner else each for each in found]
-    return [replace(application, choice=release) for application in _add_remote_parts(found, limits)]
-
-
-def _assign_values(applications: Sequence[Application], assignments: tuple[str, ...]) -> list[Application]:
-    """Give each chart the options `--set` and `--set-string`. Raises InvalidInput if nothing takes them."""
-    if assignments and not any(application.chart for application in applications):
-        option = assignments[0].partition("=")[0]
-        raise InvalidInput(option, None, "expected the folder of a chart to render with these values")
-    return [replace(each, chart=each.chart._replace(assignments=assignments)) if each.chart else each for each in applications]
+    found = follow_owners(found, settings.files, limits, store, checkout, release, releases, overrides)
+    return [replace(each, choice=release) for each in _add_remote_parts([*number_namesakes(releases), *found], limits)]
 
 
 def _peek_at_cluster(
@@ -151,11 +147,7 @@ def find_versions(settings: Settings, limits: Limits, downloads: Downloads | Non
     former = msgspec.structs.replace(settings, files=settings.deployed, values=[])
     if (choice := new[0].choice) and choice.is_reported:  # The dump may be among the new files.
         former.release = choice.full_version
-    has_values = settings.values or settings.set or settings.set_string
-    if has_values and not any(application.chart for application in find_applications(settings.deployed, limits)):
-        former.set = []  # A dump or a rendered version takes no values.
-        former.set_string = []
-    elif settings.values:
+    if settings.values:
         # Without any file, each file of values in the chart would make an application of its own.
         former.values = find_deployed_values(settings.values, settings.files, settings.deployed) or [os.devnull]
     old = discover(former, limits, store)

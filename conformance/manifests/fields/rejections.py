@@ -38,9 +38,6 @@ def find_rejections(old: AppVersion | None, new: AppVersion, deployer: Deployer,
     for ref, manifest in new.given:
         if "uid" in manifest.metadata or not is_applied(manifest.value, deployer):
             continue
-        if _may_be_fallback(manifest):
-            yield _report_fallback(ref, manifest)
-            continue
         if ref in new.by_ref:
             yield from _find_repetitions(decoder, ref, manifest)
         yield from _find_doubts(new, deployer, ref, manifest)
@@ -121,25 +118,11 @@ def _may_deny_pods(ref: Ref, manifest: Manifest) -> bool:
     return bool(words & {"pod", "deployment", "statefulset", "daemonset"}) and not words & {"audit", "dryrun", "warn"}
 
 
-def _may_be_fallback(manifest: Manifest) -> bool:
-    """Whether a chart may have chosen an old API version only because `helm template` has no cluster to query."""
-    return _is_beta_of_chart(manifest) and bool(manifest.origin.asks_cluster)
-
-
-def _report_fallback(ref: Ref, manifest: Manifest) -> Risk:
-    """Return that a version is not checked. Templates are not evaluated, so the chart's other choice may be removed too."""
-    text = f"its API version is not checked, since its chart may replace {manifest.value['apiVersion']} on a real cluster"
-    return Risk(ref, locate(manifest.origin, "apiVersion"), text, "chosen API", Effect.REMARK)
-
-
 def _is_from_unknown_template(manifest: Manifest) -> bool:
-    """Whether an object could be such a fallback, but only the output of its chart was given."""
-    return _is_beta_of_chart(manifest) and manifest.origin.asks_cluster is None
-
-
-def _is_beta_of_chart(manifest: Manifest) -> bool:
+    """Whether a chart may have chosen a beta version only because the user's `helm template` had no cluster to query."""
     version = str(manifest.value["apiVersion"])
-    return bool(manifest.origin.source) and "beta" in version and not (versions.is_custom(manifest) and "." in version)
+    is_beta = "beta" in version and not (versions.is_custom(manifest) and "." in version)
+    return is_beta and bool(manifest.origin.source) and not manifest.origin.is_rendered
 
 
 def _list_late_kinds(old: AppVersion | None, new: AppVersion) -> Iterator[object]:

@@ -17,11 +17,11 @@ from kubeproof.conformance.manifests.old_errors.proposal import Proposal, list_c
 from kubeproof.conformance.manifests.risks import RENDERED
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.lookups import ACTION
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild
 from kubeproof.conformance.systems.kubernetes.inputs.salvage import salvage_file
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

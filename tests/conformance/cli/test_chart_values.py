@@ -1,7 +1,8 @@
-"""Charts with the real Helm: `--set`, a removed API version, and a dependency that is missing."""
+"""Charts with the real Helm: `--set`, a removed API version in piped output, and a dependency that is missing."""
 
 import json
 import subprocess
+from base64 import b64encode
 from pathlib import Path
 
 import pytest
@@ -31,6 +32,16 @@ spec:
     metadata: {labels: {app: web}}
     spec: {containers: [{name: web, image: "web:1"}]}
 """
+TABLE = {
+    "image": {"tag": "{a,b}\\"},
+    "on": True,
+    "text": "true",
+    "digits": "1",
+    "share": 0.5,
+    "list": [1, "c,d", {"a": "b"}],
+    "gone": [],
+    "labels": {"kubernetes.io/os": "linux", "a[0]=b,c": "d"},
+}
 BUDGET = "kind: PodDisruptionBudget\nmetadata: {name: web}\nspec: {selector: {matchLabels: {app: web}}, minAvailable: 2}\n"
 
 
@@ -65,13 +76,20 @@ def test_values_have_the_lists_escapes_types_and_order_of_helm():
     assert json.loads(ours["data"]["all"]) == expected
 
 
-def test_a_table_of_the_configuration_keeps_each_value_whole():
+@pytest.mark.parametrize(
+    ("option", "table", "expected"),
+    [
+        ("set", TABLE, TABLE),
+        ("set", {"image.tag": "1", "gone": "null"}, {"image": {"tag": "1"}}),
+        ("set_string", {"on": True, "list": [1], "gone": "null"}, {"on": "true", "list": ["1"], "gone": "null"}),
+    ],
+)
+def test_a_table_of_the_configuration_keeps_each_key_value_and_type(option, table, expected):
     shown = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: all}\ndata: {all: {{ toJson .Values | quote }}}\n"
-    write_chart({"templates/all.yaml": shown})
-    table = {"image": {"tag": "{a,b}\\"}, "on": True, "list": [1, "c,d"]}
-    [application] = discover(Settings(files=["web"], set=table), Limits(), ChartStore())
+    write_chart({"templates/all.yaml": shown, "values.yaml": "gone: [1]\n"})
+    [application] = discover(Settings(files=["web"], **{option: table}), Limits(), ChartStore())
     ours = next(each.value for each in read_manifests(application.render(Limits()), Limits()) if each.name == "all")
-    assert json.loads(ours["data"]["all"]) == table
+    assert json.loads(ours["data"]["all"]) == expected
 
 
 def test_a_value_decides_the_verdict_and_reaches_no_output():
@@ -83,29 +101,32 @@ def test_a_value_decides_the_verdict_and_reaches_no_output():
 
 
 @pytest.mark.parametrize(
-    ("path", "value", "problem"),
+    ("value", "problem"),
     [
-        ("web", f"a=b,{SECRET}", "expected KEY=VALUE"),
-        ("web", f"refused={SECRET}", "too weak: ***"),
-        ("web/plain.yaml", f"a={SECRET}", "expected the folder of a chart"),
+        (f"a=b,{SECRET}", "expected KEY=VALUE"),
+        (f"refused={SECRET}", "too weak: ***"),
+        (f"encoded={SECRET}", "too weak"),
+        (f"raw=*{SECRET}", "run `helm template`"),
+        (f"on=true,raw={SECRET}", "needs a host"),
     ],
 )
-def test_an_error_quotes_no_value(path, value, problem):
-    refusal = '{{ with .Values.refused }}{{ fail (print "too weak: " .) }}{{ end }}'
-    write_chart({"templates/refusal.yaml": refusal, "plain.yaml": "kind: ConfigMap\n"})
-    code, said = check(path, "--set", value)
-    assert (code, problem in said, SECRET in said) == (3, True, False)
+def test_an_error_quotes_no_value_in_any_form(value, problem):
+    refusals = [
+        '{{ with .Values.refused }}{{ fail (print "too weak: " .) }}{{ end }}',
+        '{{ with .Values.encoded }}{{ fail (print "too weak: " (b64enc .) (upper .) (trunc 7 .)) }}{{ end }}',
+        '{{ if .Values.on }}{{ required "needs a host" .Values.host }}{{ end }}',
+        "{{ with .Values.raw }}{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: {{ . }} }}{{ end }}",
+    ]
+    write_chart({"templates/refusal.yaml": "".join(refusals)})
+    code, said = check("web", "--set", value)
+    assert (code, problem in said) == (3, True)
+    assert not any(form in said.lower() for form in (SECRET[:7], b64encode(SECRET.encode()).decode().lower()))
 
 
-def test_a_removed_version_passes_only_if_the_chart_asks_the_cluster():
-    asking = 'apiVersion: policy/{{ if .Capabilities.APIVersions.Has "none/v1" }}v1{{ else }}v1beta1{{ end }}\n'
-    for start, code in [("apiVersion: policy/v1beta1\n", 1), (asking, 0)]:
-        named = f'{{{{ define "budget" }}}}{start}{BUDGET}{{{{ end }}}}'
-        write_chart({"templates/_all.tpl": named, "templates/budget.yaml": '{{ include "budget" . }}'})
-        actual, said = check("web")
-        assert (actual, "its API version is not checked" in said) == (code, code == 0)
-    printed = subprocess.run(["helm", "template", "web"], capture_output=True, text=True, check=True, timeout=TIMEOUT_S).stdout
-    assert check("-", stdin=printed)[0] == 2
+def test_the_rest_of_a_password_is_not_named_as_an_unused_key():
+    write_chart({})
+    code, said = check("web", "--set", f"replicas=2,{SECRET}=a")
+    assert (code, "key 2 of --set replicas=" in said, SECRET in said) == (2, True, False)
 
 
 def test_the_fallback_of_an_ingress_is_no_violation_in_piped_output():

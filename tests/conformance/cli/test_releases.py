@@ -477,7 +477,7 @@ def test_a_result_says_that_a_piped_dump_came_too_late_for_helm(run, monkeypatch
     write_nodes("v1.37.1")
     with Path("nodes.yaml").open() as dump:
         monkeypatch.setattr("sys.stdin", dump)
-        assert "for its default version; give --release 1.37" in run(f"manifests chart - {INSTALL} --json")[1]
+        assert "for the default version of Kubernetes; give --release 1.37" in run(f"manifests chart - {INSTALL} --json")[1]
 
 
 @pytest.mark.long

@@ -25,7 +25,7 @@ from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import fill_blanks
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import add_capabilities, list_version_options
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities, list_version_options
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import list_ignored
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
@@ -44,7 +44,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Omi
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import BUILT_IN, has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Confirmation
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization, render_overlay
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import render_release
+from kubeproof.conformance.systems.kubernetes.inputs.upgrades import add_custom_kinds, may_ask_cluster, render_release
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 NOT_OWN = ("node_modules", "site-packages")
@@ -133,6 +133,8 @@ class Application:
     """The name that it shares with the other applications of its cluster, if Flux, Argo CD or a helmfile tells those."""
     shared_invariants: tuple[str, ...] = ()
     """The names of the invariants that are checked for its cluster, and not for it alone."""
+    deployed_charts: tuple[Chart, ...] = ()
+    """The charts that its owner has rendered, and those from which that owner comes."""
     choice: ReleaseChoice | None = None
     """The release of Kubernetes for which it is rendered. The base of a pull request may have another one than the change."""
 
@@ -166,9 +168,14 @@ class Application:
         assert self.kustomization
         return Overlay(Path(self.kustomization), None, self.emptied, self.store.downloads if self.store else None, limits)
 
-    def aim_at(self, choice: ReleaseChoice) -> Application:
-        """Return it as it is rendered for a release of Kubernetes."""
-        chart = add_capabilities(self.chart, choice) if self.chart else None
+    def aim_at(self, choice: ReleaseChoice, limits: Limits) -> Application:
+        """Return it as it is rendered for a release of Kubernetes, in a cluster with the custom kinds that its files define."""
+        chart = self.chart
+        if chart:
+            chart = chart._replace(capabilities=Capabilities(choice))
+            if self.files and may_ask_cluster(chart):
+                with suppress(InvalidInput):  # The second reading reports that.
+                    chart = add_custom_kinds(chart, read_manifests([*filter(os.path.isfile, self.files)], limits))
         return replace(self, chart=chart, choice=choice)
 
     def advance(self) -> Application:
@@ -245,8 +252,6 @@ def find_applications(paths: Sequence[str], limits: Limits, values: Sequence[str
             skipped += own[0].skipped
         else:
             found += own
-    if values and not any(app.chart for app in found):
-        raise InvalidInput("--values", None, "expected the folder of a chart to render with these values")
     if not found:
         return [Application(" ".join(paths), files=tuple(files), skipped=tuple(skipped))]
     return [replace(app, files=(*app.files, *files), skipped=(*app.skipped, *skipped)) for app in found]

@@ -153,6 +153,12 @@ def list_missing(folder: Path) -> list[ChartName]:
     return [*dict.fromkeys(missing)]
 
 
+def has_remote_dependencies(folder: Path) -> bool:
+    """Return whether a chart, or a local one on which it depends, declares a dependency from a repository of charts."""
+    repositories = [wanted.repository for chart in list_chart_folders(folder) for wanted in _list_declared(chart)]
+    return any(repository and not repository.startswith("file://") for repository in repositories)
+
+
 def index_publishable(folders: Iterable[Path]) -> dict[str, Path]:
     """Return charts by their names, unless two have the same, or one only wraps the remote chart with its name."""
     namesakes: dict[str, list[Path]] = {}
@@ -176,6 +182,14 @@ def list_chart_folders(folder: Path) -> list[Path]:
             if (local := _find_local(chart, wanted)) and local not in folders:
                 folders.append(local)
     return folders
+
+
+def complete_chart(folder: Path, target: Path, store: ChartStore, limits: Limits) -> Path:
+    """Return a chart with all its dependencies, which is a copy at `target` if it lacks some. Raises InvalidInput."""
+    if not list_missing(folder):
+        return folder
+    assemble(folder, target, store, limits)
+    return target
 
 
 def assemble(folder: Path, target: Path, store: ChartStore, limits: Limits, depth: int = 0) -> None:

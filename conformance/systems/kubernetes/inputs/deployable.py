@@ -21,11 +21,11 @@ from kubeproof.conformance.systems.kubernetes.inputs.applications import (
     is_manifest,
     select_fitting,
 )
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import read_chart_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import read_chart_files
 
 YAML = (".yaml", ".yml")
 TEMPLATES = (".tpl", ".tmpl", ".template", ".j2", ".jinja", ".erb", ".tftpl", ".in", ".gz")
@@ -85,7 +85,7 @@ def is_read_by_chart(file: Path, chart: Path) -> bool:
     first = file.relative_to(chart).parts[0]
     if first in OF_HELM:
         return True
-    readers = [text for text in read_chart_files(chart / "templates", ("",)) if b".Files" in text]
+    readers = [text for text in read_chart_files(chart / "templates") if b".Files" in text]
     if not readers:
         return False
     if any(os.fsencode(first) in text for text in readers):
@@ -112,5 +112,5 @@ def _has_values(file: Path) -> bool:
 
 def _has_used_key(file: Path, chart: Path) -> bool:
     """Whether a template of a chart reads one of the keys of a file, which need not have a default."""
-    used = {key.decode() for text in read_chart_files(chart / "templates", ("",)) for key in USED_KEY.findall(text)}
+    used = {key.decode() for text in read_chart_files(chart / "templates") for key in USED_KEY.findall(text)}
     return not all(map(used.isdisjoint, read_mappings(file)))

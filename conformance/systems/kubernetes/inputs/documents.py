@@ -15,10 +15,10 @@ import re
 from bisect import bisect
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.invisible import NO_BREAK_SPACE, REPLACE_IT, find_no_break_space
 from kubeproof.conformance.run.limits import Limits
@@ -26,9 +26,6 @@ from kubeproof.conformance.run.ndjson import measure_nesting, read_text
 from kubeproof.conformance.run.verdict import LONGEST_TEXT, InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.inputs.helm_output import strip_helm_output
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
-
-if TYPE_CHECKING:
-    from kubeproof.conformance.systems.kubernetes.inputs.api_choices import ApiChoices
 
 PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
 COMMAND = re.compile(
@@ -90,8 +87,6 @@ class Origin:
     """The variables in the value that Flux has replaced by nothing."""
     kustomized: Kustomized | None = field(default=None, repr=False, compare=False)
     """What kustomize has made of the object in the file."""
-    asks_cluster: bool | None = field(default=None, repr=False, compare=False)
-    """Whether a chart has chosen the object's beta version by `.Capabilities`. None if its templates are not known."""
 
     @property
     def line(self) -> int:
@@ -170,15 +165,16 @@ class Printed(NamedTuple):
     """Finds where an object is written, by its kind, its name, its namespace and its source."""
     trace: Callable[[str, str, str | None, str], Kustomized | None] | None = None
     """Finds what kustomize has made an object from, by its kind, its name, its namespace and its text."""
-    choices: ApiChoices | None = None
-    """The templates of the chart that it comes from, if it has a beta version."""
 
     def __str__(self) -> str:
         return self.command
 
 
-def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
-    """Yield the non-empty values in a file, which may be compressed, or "-" for standard input. Raises InvalidInput."""
+def read_documents(file: str | Printed, limits: Limits, *, merges_override: bool = False) -> Iterator[Document]:
+    """Yield the non-empty values in a file, which may be compressed, or "-" for standard input. Raises InvalidInput.
+
+    `merges_override` the keys before them if the file is for kubectl (`convert_documents`).
+    """
     path = str(file)
     text = strip_helm_output(file.text if isinstance(file, Printed) else read_text(file, limits))
     start = 0
@@ -187,7 +183,7 @@ def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
         end = command.start() if command else len(text)
         part = text[start:end]
         is_json = JSON.match(part) and b"\n---" not in part and b"\n#" not in part
-        parse = _parse_json if is_json else _parse_yaml
+        parse = _parse_json if is_json else partial(_parse_yaml, merges_override=merges_override)
         for document in parse(path, line, part):
             limits.check()
             # Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps.
@@ -231,9 +227,10 @@ def _parse_json(path: str, first_line: int, part: bytes) -> Iterator[Document]:
         raise InvalidInput(path, None, TOO_DEEP) from None
 
 
-def _parse_yaml(path: str, line: int, text: bytes) -> Iterator[Document]:
+def _parse_yaml(path: str, line: int, text: bytes, *, merges_override: bool) -> Iterator[Document]:
     for part in _isolate_large_documents(text):
-        yield from _parse_yaml_part(path, line, part)
+        # Without a merge key, all readers share one conversion.
+        yield from _parse_yaml_part(path, line, part, merges_override=merges_override and b"<<" in part)
         line += part.count(b"\n")
 
 
@@ -252,11 +249,12 @@ def _isolate_large_documents(text: bytes) -> list[bytes]:
     return [text[start:end] for start, end in pairwise(sorted(cuts))]
 
 
-def _parse_yaml_part(path: str, first_line: int, part: bytes) -> Iterator[Document]:
+def _parse_yaml_part(path: str, first_line: int, part: bytes, *, merges_override: bool) -> Iterator[Document]:
     lines, sources = _find_sources(first_line, part)
     line = first_line
+    convert = _convert_once if len(part) <= REMEMBERED_BYTES_MAX else convert_documents
     try:
-        for text in _convert_once(part) if len(part) <= REMEMBERED_BYTES_MAX else convert_documents(part):
+        for text in convert(part, merges_override=merges_override):
             origin = Origin(path, line, None, text)
             last = bisect(lines, origin.line) - 1
             if last >= 0 and lines[last] >= line:  # An earlier comment belongs to an earlier document.
@@ -276,9 +274,9 @@ def _parse_yaml_part(path: str, first_line: int, part: bytes) -> Iterator[Docume
 
 
 @lru_cache(maxsize=4096)
-def _convert_once(part: bytes) -> tuple[str, ...]:
+def _convert_once(part: bytes, *, merges_override: bool) -> tuple[str, ...]:
     """Convert YAML to JSON. A file of a repository is read to discover, render and locate its objects, in two versions."""
-    return tuple(convert_documents(part))
+    return tuple(convert_documents(part, merges_override=merges_override))
 
 
 def _find_sources(line: int, part: bytes) -> tuple[list[int], list[str]]:

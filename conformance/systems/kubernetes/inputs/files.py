@@ -110,7 +110,8 @@ def read_manifests(paths: Iterable[Readable], limits: Limits, *, is_recursive: b
             yield from (Manifest(deepcopy(value), origin) for value, origin in path.manifests)
             continue
         # Some files of a folder may be empty, as templates that are switched off leave them.
-        documents = (document for file in _list_files(path, is_recursive) for document in read_documents(file, limits))
+        files = _list_files(path, is_recursive)
+        documents = (document for file in files for document in read_documents(file, limits, merges_override=True))
         is_empty = True
         for document in documents:
             is_empty = False
@@ -152,13 +153,7 @@ def quote_value(value: Any) -> str:
 
 def _relocate(manifest: Manifest, path: str | Printed) -> Manifest:
     """Give a rendered object the place in the repository from which it comes."""
-    if not isinstance(path, Printed):
-        return manifest
-    version = str(manifest.value.get("apiVersion"))
-    if path.choices and manifest.origin.source and "beta" in version:
-        asks_cluster = path.choices.is_chosen(manifest.origin.source, version)
-        manifest = manifest._replace(origin=replace(manifest.origin, asks_cluster=asks_cluster))
-    if path.locate is None:
+    if not isinstance(path, Printed) or path.locate is None:
         return manifest
     identity = manifest.value["kind"], manifest.name, manifest.metadata.get("namespace")
     file, line = path.locate(*identity, manifest.origin.source)

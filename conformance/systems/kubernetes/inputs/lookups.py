@@ -8,18 +8,14 @@ from __future__ import annotations
 
 import json
 import re
-import tarfile
 from base64 import b64encode
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
-from io import BytesIO
+from collections.abc import Iterable, Iterator
 from pathlib import Path, PurePosixPath
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION, rewrite_chart
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 
-ACTION = re.compile(rb"\{\{(?!-?\s*/\*).{0,9999}?\}\}", re.DOTALL)
 TOKEN = re.compile(rb'"(?>(?:[^"\\]|\\.)*)"|`[^`]*+`|[\w$.]+|(?:\s-)?\}\}|.', re.DOTALL)
 ANSWERED = b' | include "kubeproof.lookup" | fromJson'
 DEFINITION = b'{{ define "kubeproof.lookup" }}{{ get (b64dec "%b" | fromJson) (join "/" .) | default dict | toJson }}{{ end }}'
@@ -40,37 +36,12 @@ def index_objects(manifests: Iterable[Manifest], namespace: str) -> str:
     return json.dumps(answers)
 
 
-def answer_lookups(chart: Path, answers: str) -> bytes:
-    """Return the archive of a chart, with its dependencies, whose calls of `lookup` get these answers."""
-    if chart.is_dir():
-        files = {f"chart/{file.relative_to(chart).as_posix()}": file.read_bytes() for file in walk_files(chart)}
-    else:
-        files = dict(_unpack(chart.read_bytes()))
-    return _pack(files | {"chart/templates/_kubeproof.tpl": DEFINITION % b64encode(answers.encode())})
-
-
-def _unpack(archive: bytes) -> Iterator[tuple[str, bytes]]:
-    """Yield the files of an archive. What is unreadable is for Helm to report."""
-    with suppress(tarfile.TarError, EOFError), tarfile.open(fileobj=BytesIO(archive)) as source:
-        for member in source:
-            if member.isfile() and (file := source.extractfile(member)):
-                yield member.name, file.read()
-
-
-def _pack(files: Mapping[str, bytes]) -> bytes:
-    archive = BytesIO()
-    with tarfile.open(fileobj=archive, mode="w:gz", compresslevel=1) as target:
-        for name, content in files.items():
-            rewritten = _rewrite_file(PurePosixPath(name), content)
-            member = tarfile.TarInfo(name)
-            member.size = len(rewritten)
-            target.addfile(member, BytesIO(rewritten))
-    return archive.getvalue()
+def answer_lookups(chart: Path, copy: Path, answers: str) -> Path:
+    """Return a copy of a chart and its dependencies, whose calls of `lookup` get these answers."""
+    return rewrite_chart(chart, copy, _rewrite_file, {"templates/_kubeproof.tpl": DEFINITION % b64encode(answers.encode())})
 
 
 def _rewrite_file(path: PurePosixPath, content: bytes) -> bytes:
-    if path.match("charts/*.tgz"):
-        return _pack(dict(_unpack(content)))
     if "templates" in path.parts and b"lookup" in content:
         return ACTION.sub(lambda action: b"".join(_rewrite_action(action[0])), content)
     return content

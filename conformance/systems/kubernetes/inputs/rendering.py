@@ -13,11 +13,9 @@ import json
 import os
 import re
 import shlex
-import tarfile
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from io import BytesIO
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -26,19 +24,20 @@ from kubeproof.conformance.run.machine import MachineFault
 from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import assignments
-from kubeproof.conformance.systems.kubernetes.inputs.api_choices import read_choices
+from kubeproof.conformance.systems.kubernetes.inputs.assignments import Assignment
 from kubeproof.conformance.systems.kubernetes.inputs.build_errors import (
     OTHER_KUBERNETES,
     name_versions,
     refuses_helm,
     shows_mistake,
 )
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import ASKS, Capabilities
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION, edit_chart, read_chart_files, rewrite_chart
 from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     ChartStore,
     FailedDownload,
     Unavailable,
-    assemble,
-    list_missing,
+    complete_chart,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import confirm_run, report_fault
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, has_outputs, walk_files
@@ -49,7 +48,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.health import explain_abort
 from kubeproof.conformance.systems.kubernetes.inputs.kept_renderings import render_once
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import Parts, find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
-from kubeproof.conformance.systems.kubernetes.inputs.lookups import ACTION, answer_lookups
+from kubeproof.conformance.systems.kubernetes.inputs.lookups import answer_lookups
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE, Overlay, explain_remote
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
 from kubeproof.conformance.systems.kubernetes.inputs.remote.isolation import UNREACHED_URL, identify_program
@@ -66,6 +65,8 @@ NEEDS_OBJECT = re.compile("cannot merge or replace|nothing selected|no matches f
 """What kustomize says if a generator, a replacement, a patch or a variable names an absent object."""
 REFUSED_BY_CHART = "Error: execution error at ("
 """What Helm says of `required` and `fail`. Many correct charts refuse an upgrade in this way, and it shows that Helm works."""
+MALFORMED = "failed parsing --set"
+"""What Helm says of an option that it cannot parse. It then quotes a part, which may be the rest of a value after a comma."""
 MISSING_DEPENDENCY = "missing in charts/ directory"
 REPAIR_COMMAND = "install the programs, plugins and logins that it needs on this machine, or correct it"
 GUESSED_RELEASE = "release-name"
@@ -159,8 +160,12 @@ class Chart(NamedTuple):
     """What `lookup` answers, from `index_objects`."""
     replaced: tuple[tuple[str, bytes], ...] = ()
     """Some files, by their paths within its folder, each with the text that it is taken to have."""
-    assignments: tuple[str, ...] = ()
+    assignments: tuple[Assignment, ...] = ()
     """The user's options `--set` and `--set-string`, which override all other values, and which no output may quote."""
+    overriding: tuple[str, ...] = ()
+    """The user's files of values for the chart of a deployer. Their texts are the last of `inline`."""
+    capabilities: Capabilities | None = None
+    """What it sees of its cluster. The default is what `helm template` assumes."""
 
 
 def render_chart(
@@ -178,35 +183,28 @@ def render_chart(
     if namespace:
         chart = chart._replace(options=(*chart.options, f"--namespace={namespace}"))
     with make_scratch_folder() as scratch:
-        whole = folder
-        if list_missing(folder):
-            whole = Path(scratch, "chart")
-            assemble(folder, whole, store, limits)
+        whole = complete_chart(folder, Path(scratch, "chart"), store, limits)
         if chart.emptied:
-            whole = _edit_chart(whole, Path(scratch, "emptied"), {os.path.relpath(name, folder): b"" for name in chart.emptied})
+            whole = edit_chart(whole, Path(scratch, "emptied"), {os.path.relpath(name, folder): b"" for name in chart.emptied})
         if chart.replaced:
-            whole = _edit_chart(whole, Path(scratch, "replaced"), dict(chart.replaced))
+            whole = edit_chart(whole, Path(scratch, "replaced"), dict(chart.replaced))
         if chart.fills_required:
             whole = _fill_required(whole, Path(scratch, "filled"))
         key = repr((chart._replace(folder="", location=None, replaced=()), digest_files([whole, *map(Path, chart.values)])))
         if key not in store.renderings:
             if has_outputs(whole):  # Helm loads each file of a chart, and rejects a large one.
-                whole = _edit_chart(whole, Path(scratch, "inputs"), {})
+                whole = edit_chart(whole, Path(scratch, "inputs"), {})
             if chart.revision > 1:
                 whole = _set_revision(whole, Path(scratch, "revised"), chart.revision)
             if chart.lookups:
-                archive = answer_lookups(whole, chart.lookups)
-                whole = Path(scratch, "answered.tgz")
-                whole.write_bytes(archive)
+                whole = answer_lookups(whole, Path(scratch, "answered"), chart.lookups)
             run = partial(_run_helm, chart, whole, Path(scratch), limits)
             store.renderings[key] = render_once(partial(_describe_chart, chart, key), run)
-        choices = read_choices(whole, store.renderings[key])
     command = shlex.join(["helm", "template", _format_path_argument(chart.folder)])
     return Printed(
         command,
         store.renderings[key],
         lambda kind, _name, _namespace, source: chart.location or locate_in_chart(folder, kind, source),
-        choices=choices,
     )
 
 
@@ -223,77 +221,98 @@ def _fill_required(chart: Path, copy: Path) -> Path:
             texts[path.as_posix()] = ACTION.sub(relax, file.read_bytes())
         elif file.name == SCHEMA:
             texts[path.as_posix()] = b"{}"
-    return _edit_chart(chart, copy, texts)
+    return edit_chart(chart, copy, texts)
 
 
 def _set_revision(chart: Path, copy: Path, revision: int) -> Path:
     """Return a copy of a chart or archive that sets its own revision, for which `helm template` has no option."""
-    text = b'{{ $_ := set .Release "Revision" %d }}' % revision
-    if chart.is_dir():
-        return _edit_chart(chart, copy, {FIRST_TEMPLATE: text})
-    with tarfile.open(chart) as source, tarfile.open(copy, "w:gz") as target:
-        for member in filter(tarfile.TarInfo.isfile, source):
-            target.addfile(member, source.extractfile(member))
-        added = tarfile.TarInfo(f"chart/{FIRST_TEMPLATE}")
-        added.size = len(text)
-        target.addfile(added, BytesIO(text))
-    return copy
-
-
-def _edit_chart(chart: Path, copy: Path, texts: Mapping[str, bytes]) -> Path:
-    """Return a copy of a chart in which some files have other texts."""
-    for name in {*texts, *[file.relative_to(chart).as_posix() for file in walk_files(chart)]}:
-        (copy / name).parent.mkdir(parents=True, exist_ok=True)
-        if name in texts:
-            (copy / name).write_bytes(texts[name])
-        else:
-            (copy / name).symlink_to((chart / name).absolute())
-    return copy
+    return rewrite_chart(
+        chart, copy, lambda _, text: text, {FIRST_TEMPLATE: b'{{ $_ := set .Release "Revision" %d }}' % revision}
+    )
 
 
 def _run_helm(chart: Chart, whole: Path, scratch: Path, limits: Limits) -> bytes:
     """Render a chart, of which `whole` is a copy with all dependencies."""
     file, line = chart.location or (str(Path(chart.folder, CHART)), None)
-    files = [*chart.values]
-    for number, text in enumerate(chart.inline):
-        files.append(str(scratch / f"values-{number}.yaml"))
-        Path(files[-1]).write_bytes(text.encode(errors="replace"))
-    arguments = ["helm", "template", *chart.options, *chart.assignments]
-    for values_file in files:
+    capabilities = chart.capabilities
+    if capabilities and any(map(ASKS.search, read_chart_files(whole))):
+        capabilities = seen = capabilities.add_definitions(whole, limits)
+        whole = rewrite_chart(whole, scratch / "restricted", lambda _, text: seen.restrict(text))
+    own = [option for option in chart.options if not any(each.replaces(option) for each in chart.assignments)]
+    arguments = ["helm", "template", *(capabilities.list_options() if capabilities else ()), *own]
+    for values_file in _write_values(chart, capabilities, scratch):
         # Helm reads this option as CSV, so an unquoted comma would start another file or a URL.
         arguments += ["--values", '"' + _format_path_argument(values_file).replace('"', '""') + '"']
 
-    def run(folder: Path) -> bytes:
+    def run(folder: Path, assigned: Iterable[Assignment] = chart.assignments) -> bytes:
+        command = [*arguments, *[each.option for each in assigned]]
         operands = ["--", chart.release, _format_path_argument(str(folder))]
-        return _skip_remote_schemas(lambda options: run_offline([*arguments, *options, *operands], scratch, limits))
+        return _skip_remote_schemas(lambda options: run_offline([*command, *options, *operands], scratch, limits))
 
     try:
         output = _render_marked(run, add_end_mark(whole, scratch / "marked"))
         return confirm_run(partial(run, whole), ["helm"], limits, file, line) if output is None else output
     except FailedRun as error:
-        if chart.assignments and assignments.MALFORMED in error.complaint:
+        if chart.assignments and MALFORMED in error.complaint:
             raise InvalidInput("--set", None, assignments.EXPECTED) from None
-        advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
-        if chart.inline:
-            advice = "correct the chart, or the values with which it is deployed"
-        if MISSING_DEPENDENCY in error.complaint:
-            advice = "put that chart into the folder charts/, or give the dependency a `repository`"
-        if OTHER_KUBERNETES in error.complaint:
-            advice = "name a version of Kubernetes that the chart supports with --release, or as `release` in kubeproof.toml"
-        is_refused = _is_refused(error, whole, chart.options)
-        suspects = ["helm"] if is_refused or not shows_mistake(error.complaint) else []
-        complaint = shorten_complaint(assignments.hide_values(error.args[2], chart.assignments))
-        failure = _report_failure(file, line, f"helm cannot render it: {complaint}", advice, suspects)
-        templates = [Path(chart.folder, name) for name in TEMPLATE.findall(error.args[2])[:1]]
-        failure.files = tuple(str(path) for path in templates if os.path.isfile(path) and not path.name.startswith("_"))
-        failure.causes = frozenset([read_complaint(error.args[2])])
-        if is_refused and OTHER_KUBERNETES in error.complaint:
-            failure.causes = frozenset([object()])  # The Helm of this machine has chosen the version, so it is no old error.
-        raise failure from None
+        complaint = _quote_error(error, chart.assignments, partial(run, whole))
+        raise _explain_failed_chart(chart, whole, error, complaint, file, line) from None
+
+
+def _write_values(chart: Chart, capabilities: Capabilities | None, scratch: Path) -> Iterator[str]:
+    """Yield the files with a chart's values. These may have templates, which ask for capabilities through `tpl`."""
+
+    def write(name: str, text: bytes) -> str:
+        (scratch / name).write_bytes(capabilities.restrict(text) if capabilities else text)
+        return str(scratch / name)
+
+    for number, file in enumerate(chart.values):
+        text = b""
+        with suppress(OSError):  # Helm reports that, and it alone may read a pipe.
+            text = Path(file).read_bytes() if os.path.isfile(file) else b""
+        yield write(f"file-{number}.yaml", text) if ASKS.search(text) else file
+    for number, inline in enumerate(chart.inline):
+        yield write(f"values-{number}.yaml", inline.encode(errors="replace"))
+
+
+def _quote_error(error: FailedRun, assigned: Sequence[Assignment], run: Callable[[Iterable[Assignment]], bytes]) -> str:
+    """Return what may be said of an error. Templates can alter a secret in any way, so only a run without secrets is quoted."""
+    masked = [each.mask() for each in assigned]
+    if masked == [*assigned]:
+        return str(error.args[2])
+    templates = TEMPLATE.findall(error.complaint)[:1]
+    try:
+        run(masked)
+    except FailedRun as other:
+        if TEMPLATE.findall(other.complaint)[:1] == templates:
+            return assignments.MASKS.sub("***", other.args[2])
+    return "it fails with a value of --set or --set-string, which its error may contain, so run `helm template` to read that"
+
+
+def _explain_failed_chart(
+    chart: Chart, whole: Path, error: FailedRun, complaint: str, file: str, line: int | None
+) -> FailedBuild:
+    advice = "give the values that it needs with --values, or as `values` in kubeproof.toml"
+    if chart.inline or chart.assignments:
+        advice = "correct the chart, or the values with which it is deployed"
+    if MISSING_DEPENDENCY in error.complaint:
+        advice = "put that chart into the folder charts/, or give the dependency a `repository`"
+    is_helm_refused = _is_refused(error, whole, (), has_release=True)
+    has_release = bool(chart.capabilities and chart.capabilities.release.is_known)
+    is_default_refused = not is_helm_refused and _is_refused(error, whole, chart.options, has_release=has_release)
+    if is_default_refused or OTHER_KUBERNETES in error.complaint:
+        advice = "name a version of Kubernetes that the chart supports with --release, or as `release` in kubeproof.toml"
+    suspects = ["helm"] if is_helm_refused or not shows_mistake(error.complaint) else []
+    failure = _report_failure(file, line, f"helm cannot render it: {shorten_complaint(complaint)}", advice, suspects)
+    templates = [Path(chart.folder, name) for name in TEMPLATE.findall(error.args[2])[:1]]
+    failure.files = tuple(str(path) for path in templates if os.path.isfile(path) and not path.name.startswith("_"))
+    # The user's cluster may have a version that the chart supports, so a refusal of the default one is no old error.
+    failure.causes = frozenset([object() if is_default_refused else read_complaint(error.args[2])])
+    return failure
 
 
 def _is_refused(error: FailedRun, chart: Path, options: Sequence[str], *, has_release: bool = False) -> bool:
-    """Whether a chart has refused a version that comes from this machine's Helm."""
+    """Whether a chart has refused the version of Helm, or a version of Kubernetes that the user has not named."""
     has_release |= any(option.startswith("--kube-version") for option in options)
     return refuses_helm(error.complaint, read_chart_files(chart, TEMPLATE_SUFFIXES), has_release=has_release)
 
@@ -479,20 +498,3 @@ def run_command(command: str, limits: Limits) -> Printed:
 def _format_path_argument(path: str) -> str:
     """Prefix a relative path with "./". Otherwise it could be taken for a chart in a repository, a URL or an option."""
     return path if os.path.isabs(path) or path == "." else f"./{Path(path).as_posix()}"
-
-
-def read_chart_files(chart: Path, endings: tuple[str, ...]) -> Iterator[bytes]:
-    """Yield some files of a chart and of its dependencies. What is unreadable is for Helm to report."""
-    for file in walk_files(chart):
-        with suppress(OSError, tarfile.TarError, EOFError):
-            if file.name.endswith(endings):
-                yield file.read_bytes()
-            elif file == chart or file.suffix == ".tgz":
-                yield from _read_packed_files(file, endings)
-
-
-def _read_packed_files(path: Path, endings: tuple[str, ...]) -> Iterator[bytes]:
-    with tarfile.open(path) as archive:
-        for member in archive:
-            if member.name.endswith(endings) and (file := archive.extractfile(member)):
-                yield file.read()

@@ -36,7 +36,8 @@ def salvage_file(name: str, limits: Limits) -> Salvage:
         return Salvage([], {None: error}, [], is_whole=False)
 
     def read(part: bytes) -> list[Manifest]:
-        return [each for document in read_documents(Printed(name, part), limits) for each in unpack_objects(document)]
+        documents = read_documents(Printed(name, part), limits, merges_override=True)
+        return [each for document in documents for each in unpack_objects(document)]
 
     salvage = Salvage([], {}, [], is_whole=True)
     counts: Counter[bytes | None] = Counter()

@@ -16,7 +16,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Union
 
-from kubeproof.conformance.systems.kubernetes.inputs.lookups import ACTION, TOKEN
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION
+from kubeproof.conformance.systems.kubernetes.inputs.lookups import TOKEN
 
 Operand = Union[str, "Variable", Sequence["Operand"]]
 Expression = Sequence[Operand]

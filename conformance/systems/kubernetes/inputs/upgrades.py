@@ -7,20 +7,22 @@ an upgrade, and each hook runs in the operations that render it. Argo CD always 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import ASKS, list_custom_kinds
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import read_chart_files
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders, list_missing
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, Readable, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations, read_words
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import TEMPLATE_SUFFIXES, Chart, read_chart_files, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import TEMPLATE_SUFFIXES, Chart, render_chart
 
-OPERATION = re.compile(rb"\.Is(?:Upgrade|Install)\b")
+HISTORY = re.compile(rb"\.(?:IsUpgrade|IsInstall|Revision)\b")
 REVISION = re.compile(rb"\.Revision\b")
 LOOKUP = re.compile(rb"\blookup\s+[\"$(.]")
 
@@ -30,10 +32,9 @@ def render_release(
 ) -> Readable:
     """Return the objects of a release that is upgraded from the chart's revision. Raises InvalidInput and LimitReached."""
     installed = render_chart(chart._replace(revision=1), limits, further, namespace, store)
-    revision = chart.revision + 1 if reads_revision(chart) else 1
-    if revision == 1 and not may_use(chart, OPERATION):
+    if not (_values_use(chart, REVISION) or may_use(chart, HISTORY)):
         return installed
-    chart = chart._replace(revision=revision)
+    chart = chart._replace(revision=chart.revision + 1 if reads_revision(chart) else 1)
     try:
         upgraded = render_chart(chart._replace(options=(*chart.options, "--is-upgrade")), limits, further, namespace, store)
     except InvalidInput as error:
@@ -46,9 +47,25 @@ def render_release(
 
 def reads_revision(chart: Chart) -> bool:
     """Whether the objects of a chart may differ from one upgrade to the next. Its values may be templates, too."""
-    values = [text.encode(errors="replace") for text in (*chart.inline, *chart.assignments)]
+    return _values_use(chart, REVISION) or may_use(chart, REVISION)
+
+
+def may_ask_cluster(chart: Chart) -> bool:
+    """Whether the objects of a chart may depend on the kinds that its cluster serves."""
+    return _values_use(chart, ASKS) or may_use(chart, ASKS)
+
+
+def add_custom_kinds(chart: Chart, manifests: Iterable[Manifest]) -> Chart:
+    """Return a chart that sees the kinds which some objects define. One that does not ask stays equal, and so stays cached."""
+    if chart.capabilities and (custom := list_custom_kinds(manifests)) and may_ask_cluster(chart):
+        return chart._replace(capabilities=chart.capabilities._replace(custom=custom))
+    return chart
+
+
+def _values_use(chart: Chart, pattern: re.Pattern[bytes]) -> bool:
+    values = [text.encode(errors="replace") for text in (*chart.inline, *[each.value for each in chart.assignments])]
     values += [file.read_bytes() for file in map(Path, chart.values) if file.is_file()]
-    return any(map(REVISION.search, values)) or may_use(chart, REVISION)
+    return any(map(pattern.search, values))
 
 
 def may_use(chart: Chart, pattern: re.Pattern[bytes]) -> bool:

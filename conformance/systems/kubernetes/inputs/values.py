@@ -15,38 +15,73 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from io import BytesIO
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
 
 Key = tuple[str, ...]
 Files = Mapping[str, bytes]
 """The files of a chart, by their paths in it."""
 MENTION = re.compile(rb"\.Values((?:\.\w+)+)")
-SUFFIXES = (".yaml", ".yml", ".tpl", ".tgz")
+ANY_MENTION = re.compile(rb"\.Values\b((?:\.\w+)*)")
+FIELD = re.compile(rb'(?<=[."`])[\w-]+')
+SUFFIXES = (".yaml", ".yml", ".tpl", ".txt", ".tgz")
 DEPTH_MAX = 6
 """The greatest depth of keys, and of nested charts."""
 BYTES_MAX = 5_000_000
 
 
+class Mentions(NamedTuple):
+    """The keys and fields in the files of a chart."""
+
+    paths: set[Key]
+    """What its templates take from `.Values`. The empty key stands for all values."""
+    fields: set[str]
+    """The names that they look up in anything else, such as `tag` within `with .Values.image`."""
+    declared: set[Key]
+    """The keys of `read_keys`."""
+
+
 def read_keys(chart: Path) -> dict[Key, Any]:
     """Return the keys of a chart and its subcharts with their defaults. One that only a template mentions has None."""
-    return dict(_list_keys(_read_files(chart), ()))
+    return dict(_list_keys(_read_files(chart)))
 
 
-def read_templates(chart: Path) -> Iterator[tuple[tuple[str, str], bytes]]:
-    """Yield the templates of a chart and its subcharts, each by the name of its chart and its path below `templates`."""
-    level = [_read_files(chart)]
-    for _ in range(DEPTH_MAX):
-        for files in level:
-            name = str(_parse(files.get(CHART, b"")).get("name"))
-            for path, text in files.items():
-                if path.startswith("templates/"):
-                    yield (name, path.removeprefix("templates/")), text
-        level = [subchart for files in level for subchart in _list_subcharts(files)]
+def read_mentions(chart: Path) -> Mentions:
+    """Return what a chart and its subcharts say about their values."""
+    files = _read_files(chart)
+    charts = [*_list_charts(files, ())]
+    found = Mentions(set(), set(), {key for key, _ in _list_keys(files)})
+    for prefix, own in charts:
+        found.paths.update((*prefix, *switch.strip().split(".")) for switch in _list_switches(own))
+        for path, text in own.items():
+            if path.startswith("charts/"):
+                continue
+            actions = b" ".join(ACTION.findall(text))
+            found.fields.update(map(bytes.decode, FIELD.findall(ANY_MENTION.sub(b"", actions))))
+            for mention in ANY_MENTION.findall(actions):
+                key = tuple(mention.decode().split(".")[1:])
+                # Each chart may include the named templates of another with its own values, and all share `global`.
+                is_shared = b"define" in actions or key[:1] == ("global",)
+                found.paths.update((*other, *key) for other, _ in charts if is_shared or other == prefix)
+    return found
+
+
+def _list_switches(files: Files) -> Iterator[str]:
+    """Yield the keys that turn the dependencies of a chart on and off."""
+    for entry in _list_dependencies(files):
+        yield from filter(None, str(entry.get("condition") or "").split(","))
+        yield from (f"tags.{tag}" for tag in list_texts(entry, "tags"))
+
+
+def _list_dependencies(files: Files) -> list[dict[str, Any]]:
+    return [
+        entry for name in (CHART, "requirements.yaml") for entry in list_mappings(_parse(files.get(name, b"")), "dependencies")
+    ]
 
 
 def _read_files(chart: Path) -> Files:
@@ -80,20 +115,24 @@ def add_values(command: str, values: Mapping[str, Any]) -> Iterator[str]:
         yield shlex.join([*shlex.split(command), "--values", str(file)])
 
 
-def _list_keys(files: Files, prefix: Key) -> Iterator[tuple[Key, Any]]:
-    """Yield a chart's keys with their defaults. A key may come several times, and then the last default wins."""
-    dependencies = _parse(files.get(CHART, b"")).get("dependencies")
+def _list_charts(files: Files, prefix: Key) -> Iterator[tuple[Key, Files]]:
+    """Yield the subcharts of a chart and then itself, each with the key under which its values are."""
     if len(prefix) < DEPTH_MAX:
+        dependencies = _list_dependencies(files)
         for subchart in _list_subcharts(files):
             name = _parse(subchart.get(CHART, b"")).get("name")
-            entries = [entry for entry in dependencies or () if isinstance(entry, dict) and entry.get("name") == name]
-            aliases = [entry.get("alias", name) for entry in entries] or [name]
-            for alias in aliases:
-                yield from _list_keys(subchart, (*prefix, str(alias)))
-    for path, text in files.items():
-        if path.startswith("templates/"):
-            yield from [((*prefix, *mention.decode().split(".")[1:]), None) for mention in MENTION.findall(text)]
-    yield from _flatten(_parse(files.get("values.yaml", b"")), prefix)
+            for alias in [entry.get("alias", name) for entry in dependencies if entry.get("name") == name] or [name]:
+                yield from _list_charts(subchart, (*prefix, str(alias)))
+    yield prefix, files
+
+
+def _list_keys(files: Files) -> Iterator[tuple[Key, Any]]:
+    """Yield a chart's keys with their defaults. A key may come several times, and then the last default wins."""
+    for prefix, own in _list_charts(files, ()):
+        for path, text in own.items():
+            if path.startswith("templates/"):
+                yield from [((*prefix, *mention.decode().split(".")[1:]), None) for mention in MENTION.findall(text)]
+        yield from _flatten(_parse(own.get("values.yaml", b"")), prefix)
 
 
 def _list_subcharts(files: Files) -> Iterator[Files]:

@@ -36,6 +36,20 @@ SAME_MEANING = {
 
 Workloads of extensions/v1beta1 and apps/v1beta1 are not among them: they had other defaults for rollouts.
 """
+OTHER_MEANING = {
+    ("discovery.k8s.io/v1beta1", "EndpointSlice"): "1.25",
+    ("events.k8s.io/v1beta1", "Event"): "1.25",
+    ("extensions/v1beta1", "Ingress"): "1.22",
+    ("flowcontrol.apiserver.k8s.io/v1beta1", "FlowSchema"): "1.26",
+    ("flowcontrol.apiserver.k8s.io/v1beta1", "PriorityLevelConfiguration"): "1.26",
+    ("flowcontrol.apiserver.k8s.io/v1beta2", "FlowSchema"): "1.29",
+    ("flowcontrol.apiserver.k8s.io/v1beta2", "PriorityLevelConfiguration"): "1.29",
+    ("flowcontrol.apiserver.k8s.io/v1beta3", "FlowSchema"): "1.32",
+    ("flowcontrol.apiserver.k8s.io/v1beta3", "PriorityLevelConfiguration"): "1.32",
+    ("networking.k8s.io/v1beta1", "Ingress"): "1.22",
+    ("policy/v1beta1", "PodSecurityPolicy"): "1.25",
+}
+"""Further removed versions of that guide, for which charts ask. They are not converted."""
 NOT_SERVED = ("ComponentStatus", "PodSecurityPolicy")
 """Kinds of Kubernetes' own groups that the reference lacks."""
 _BY_VERSION = {(kind.api_version, kind.name): kind for kind in KINDS}
@@ -75,6 +89,11 @@ def is_removed(api_version: str, kind: str, minor: int) -> bool:
     """Whether Kubernetes 1.`minor` no longer serves a kind in an API version."""
     removal = "1.25" if kind == "PodSecurityPolicy" else SAME_MEANING.get((api_version, kind))
     return removal is not None and (1, minor) >= parse_version(removal)
+
+
+def list_former_kinds(minor: int) -> list[tuple[str, str]]:
+    """Return the removed versions and kinds that Kubernetes 1.`minor` still serves."""
+    return [key for key, removal in (SAME_MEANING | OTHER_MEANING).items() if (1, minor) < parse_version(removal)]
 
 
 def has_unknown_version(manifest: Manifest) -> bool:

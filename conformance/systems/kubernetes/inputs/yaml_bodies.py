@@ -22,6 +22,7 @@ ALIASED_MAX = 10_000_000
 
 _LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 _STRING = "tag:yaml.org,2002:str"
+_MERGE = "tag:yaml.org,2002:merge"
 _PLAIN = re.compile(
     r"(?P<true>y|Y|yes|Yes|YES|true|True|TRUE|on|On|ON)"
     r"|(?P<false>n|N|no|No|NO|false|False|FALSE|off|Off|OFF)"
@@ -49,12 +50,16 @@ def is_yaml(content_type: str) -> bool:
 
 def convert_to_json(body: bytes) -> bytes:
     """Convert a body to JSON. Raises NotYaml."""
-    return body if _is_json(body) else next(convert_documents(body), "null").encode()
+    return body if _is_json(body) else next(convert_documents(body, merges_override=True), "null").encode()
 
 
-def convert_documents(text: bytes) -> Iterator[str]:
-    """Yield each document of a YAML file as JSON text. Raises NotYaml."""
-    converter = _Converter(text)
+def convert_documents(text: bytes, *, merges_override: bool = False) -> Iterator[str]:
+    """Yield each document of a YAML file as JSON text. Raises NotYaml.
+
+    In YAML, a mapping's own keys override those of a merge key. For kubectl, Helm and the API server, `merges_override` the
+    keys before them instead, so `{a: 2, <<: {a: 1}}` has 1.
+    """
+    converter = _Converter(text, merges_override)
     try:
         yield from converter.convert_documents()
     except yaml.MarkedYAMLError as error:
@@ -80,7 +85,8 @@ def _is_json(body: bytes) -> bool:
 class _Converter:
     """Writes JSON while it reads. An alias is the text of what it stands for."""
 
-    def __init__(self, body: bytes) -> None:
+    def __init__(self, body: bytes, merges_override: bool) -> None:
+        self._merges_override = merges_override
         self._events: Iterator[Any] = yaml.parse(body, _LOADER)
         self._anchors: dict[str, str] = {}
         self._scalars: dict[tuple[str, bool, str | None], str] = {}
@@ -124,36 +130,47 @@ class _Converter:
 
     def _convert_pairs(self) -> list[str]:
         """Return the fields of a mapping: its own, and those that are merged into it with `<<`."""
-        own = []
-        merged = []
+        own: list[tuple[str, str]] = []
+        merged: dict[str, str] = {}
         while not isinstance(event := next(self._events), yaml.MappingEndEvent):
-            is_merge = isinstance(event, yaml.ScalarEvent) and event.implicit[0] and event.value == "<<"
+            is_merge = isinstance(event, yaml.ScalarEvent) and event.value == "<<" and (event.implicit[0] or event.tag == _MERGE)
             key = self._convert_value(event)
             if key[0] in "[{":
                 raise ValueError("expected a text as key")
             breaks = "\n" * (event.start_mark.line - self.line) if event.start_mark and not is_merge else ""
             self.line += len(breaks)
             value = self._convert_value(next(self._events))
-            if is_merge:
-                merged.append(value)
-            else:
+            if not is_merge:
                 own.append((breaks + (key if key[0] == '"' else f'"{key}"'), value))
+                continue
+            self.line -= value.count("\n")  # Merged fields lose their line breaks, so the next key needs them.
+            fields = _read_merged(value)
+            if self._merges_override:
+                merged |= fields
+                own = [(name, _override(text, fields.get(json.loads(name)))) for name, text in own]
+            else:
+                merged = fields | merged
         pairs = [f"{key}:{value}" for key, value in own]
         if merged:
-            pairs += _merge(merged, {json.loads(key) for key, _ in own})
+            known = {json.loads(key) for key, _ in own}
+            pairs += [f"{json.dumps(key)}:{value}" for key, value in merged.items() if key not in known]
         return pairs
 
 
-def _merge(values: list[str], known: set[str]) -> list[str]:
-    """Return the fields of merged mappings, or lists of them, except the `known` ones. The first of each name wins."""
+def _read_merged(text: str) -> dict[str, str]:
+    """Return in JSON the fields of a merged mapping, or of a list of them. The first of each name wins."""
+    value = json.loads(text)
     found: dict[str, Any] = {}
-    for value in map(json.loads, values):
-        sources = value if isinstance(value, list) else [value]
-        for source in sources:
-            if not isinstance(source, dict):
-                raise ValueError("map merge requires map or sequence of maps as the value")
-            found = source | found
-    return [f"{json.dumps(key)}:{json.dumps(value)}" for key, value in found.items() if key not in known]
+    for source in value if isinstance(value, list) else [value]:
+        if not isinstance(source, dict):
+            raise ValueError("map merge requires map or sequence of maps as the value")
+        found = source | found
+    return {key: json.dumps(member) for key, member in found.items()}
+
+
+def _override(text: str, merged: str | None) -> str:
+    """Return a merged value, if there is one, with the line breaks of the value that it replaces."""
+    return text if merged is None else merged + "\n" * text.count("\n")
 
 
 def _resolve_scalar(event: yaml.ScalarEvent) -> Any:

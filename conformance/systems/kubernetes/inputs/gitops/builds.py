@@ -21,7 +21,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output, list_below
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import add_capabilities, list_version_options
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities, list_version_options
 from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     ChartName,
     ChartStore,
@@ -44,11 +44,12 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Mani
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.kept_builds import describe_chart, describe_overlay, read_once
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay
+from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Confirmation, Copy
 from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError, Forbidden
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_overlay
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import reads_revision, render_release
+from kubeproof.conformance.systems.kubernetes.inputs.upgrades import add_custom_kinds, reads_revision, render_release
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 
@@ -69,6 +70,8 @@ class Repository:
     """The paths that the user has named, resolved."""
     release: ReleaseChoice = DEFAULT_CHOICE
     """The release of Kubernetes that the user has named."""
+    overrides: Overrides = field(default_factory=Overrides)
+    """The user's values for the charts of its owners."""
     names: set[str] = field(default_factory=set)
     """The names by which its owners certainly refer to it. A fork or a copy without git has none."""
     guesses: dict[str, Path] = field(default_factory=dict)
@@ -160,10 +163,14 @@ class Build:
     omissions: list[Omission] = field(default_factory=list)
     chart: Chart | None = None
     """The chart whose output the manifests are."""
+    charts: list[Chart] = field(default_factory=list)
+    """All charts that it has rendered."""
     remote_charts: list[ChartName] = field(default_factory=list)
     postponed: list[Confirmation] = field(default_factory=list)
     previews: bool = False
     """Whether a chart of the repository stands for the remote one with its name."""
+    takes_overrides: bool = True
+    """Whether the user's values are meant for its charts. They are not if a chart above it has got them."""
     values: Json | None = None
     """The values that a helmfile has computed for its chart."""
     revision: int = 1
@@ -256,7 +263,14 @@ class Build:
     def add_chart(self, chart: Chart) -> None:
         """Add the objects of a chart."""
         limits = self.repository.limits
-        self.chart = add_capabilities(chart, self.repository.release)._replace(revision=self.revision)
+        is_of_argo = bool(self.deployer and self.deployer.tool == "argocd")
+        capabilities = Capabilities(self.repository.release, has_helm_defaults=is_of_argo)
+        chart = chart._replace(capabilities=capabilities, revision=self.revision)
+        if self.takes_overrides:
+            self.sources += map(Path, self.repository.overrides.files)
+            chart = self.repository.overrides.apply(chart)
+        self.chart = add_custom_kinds(chart, self.known.values())
+        self.charts.append(self.chart)
         render = render_release if self.deployer and self.deployer.tool == "helm" else render_chart
         self.manifests += read_once(
             partial(describe_chart, self.chart, (render.__name__, self.namespace)),
@@ -270,6 +284,7 @@ class Build:
         if not self.reads_revision:
             return None
         following = Build(self.owner, self.repository, self.known, revision=self.revision + 1, previews=self.previews)
+        following.takes_overrides = self.takes_overrides
         builder(following)
         return tuple(following.manifests)
 

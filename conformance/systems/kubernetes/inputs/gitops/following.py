@@ -40,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import 
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
 from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission
+from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
@@ -82,19 +83,19 @@ def follow_owners(
     checkout: Checkout | None = None,
     release: ReleaseChoice = DEFAULT_CHOICE,
     installed: Sequence[Application] = (),
+    overrides: Overrides | None = None,
 ) -> list[Application]:
     """Return what is deployed of the applications that were `found` in some paths. Raises LimitReached.
 
     The releases that a helmfile has `installed` may have owners, too.
     """
-    found = [replace(each, store=store).aim_at(release) for each in found]
+    found = [replace(each, store=store).aim_at(release, limits) for each in found]
     deployable = [each for each in found if not each.is_test]
     roots = [*_find_installed_roots(installed), *sorted(_find_roots(deployable, limits), key=_rank)]
     if not roots:
         return found
-    repository = Repository(
-        checkout or find_checkout(roots[0].files[0]), store, limits, [Path(path).resolve() for path in paths], release
-    )
+    checkout = checkout or find_checkout(roots[0].files[0])
+    repository = Repository(checkout, store, limits, [Path(path).resolve() for path in paths], release, overrides or Overrides())
     clusters: list[_Cluster] = []
     for root in roots:
         if any(cluster.deploys_root(root.application) for cluster in clusters):
@@ -271,6 +272,8 @@ class _Cluster:
             return  # The root deploys itself, and that version has all patches and variables.
         self._followed.add(key)
         build = Build(owner, self._repository, self._known, {name for parent in parents for name in parent.unresolved})
+        above = [*filter(None, [self.root.chart]), *[chart for parent in parents for chart in parent.charts]]
+        build.takes_overrides = not above
         # Helm and Argo CD may apply on the client, and then the server drops unknown fields.
         if ref.kind in ("Kustomization", "HelmRelease") and all(each.owner.value["kind"] == "Kustomization" for each in parents):
             locate_patch = partial(self._patches.locate, self._list_upstream(parents), owner)
@@ -295,6 +298,7 @@ class _Cluster:
         application = Application(
             f"{format_object_name(ref.kind, ref.name, ref.namespace)} ({self._name_root()})",
             chart=build.chart,
+            deployed_charts=(*above, *build.charts),
             deployer=build.deployer,
             unscaled=build.unscaled,
             namespace=build.namespace,

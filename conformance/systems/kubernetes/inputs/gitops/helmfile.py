@@ -249,6 +249,7 @@ def _render(helmfile: State, release: Json, origin: Origin) -> Iterator[Applicat
     application = Application(
         f"{format_object_name('Release', owner.name, metadata['namespace'])} ({_name_state(state)})",
         chart=build.chart,
+        deployed_charts=tuple(build.charts),
         deployer=build.deployer,
         namespace=build.namespace,
         owner=owner,

@@ -23,7 +23,9 @@ def render_preview(application: Application, build: Build, builder: Callable[[Bu
     local = {wanted: folder for wanted in build.remote_charts if (folder := repository.publishable.get(wanted.name))}
     if not local or (build.chart and Path(build.chart.folder).resolve() in map(Path.resolve, local.values())):
         return
-    preview = Build(build.owner, repository, build.known, {*build.unresolved}, previews=True)
+    preview = Build(
+        build.owner, repository, build.known, {*build.unresolved}, previews=True, takes_overrides=build.takes_overrides
+    )
     error = None
     following = None
     try:
@@ -38,6 +40,7 @@ def render_preview(application: Application, build: Build, builder: Callable[[Bu
         part_of=application.name,
         awaited=() if stands_in else tuple(path for folder in local.values() for path in list_chart_folders(folder)),
         chart=preview.chart,
+        deployed_charts=tuple(preview.charts),
         unscaled=preview.unscaled,
         manifests=tuple(preview.manifests),
         next_manifests=following,

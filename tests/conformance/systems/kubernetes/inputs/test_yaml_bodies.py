@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents, convert_to_json
 
 BOMB = "x: &x0 [1, 2]\n" + "".join(f"x{n}: &x{n} [{','.join([f'*x{n - 1}'] * 9)}]\n" for n in range(1, 30))
 
@@ -39,6 +39,28 @@ def test_scalars(text: str, value: Any) -> None:
 )
 def test_documents(text: str, converted: str) -> None:
     assert convert_to_json(text.encode()).decode() == converted
+
+
+@pytest.mark.parametrize(
+    ("text", "of_kubectl", "of_yaml"),
+    [
+        ("{a: 2, <<: {a: 1}}", 1, 2),
+        ("{a: 2, !!merge <<: {a: 1}}", 1, 2),
+        ("{<<: {a: 1}, a: 2}", 2, 2),
+        ("{<<: [{a: 1}, {a: 3}]}", 1, 1),
+        ("{<<: {a: 1}, <<: {a: 3}}", 3, 1),
+        ("{a: 2, <<: {a: 1}, a: 4}", 4, 4),
+    ],
+)
+def test_a_merge_key_overrides_earlier_keys_only_for_kubernetes(text: str, of_kubectl: int, of_yaml: int) -> None:
+    """The first values are those that the real kubectl has sent to kube-apiserver 1.34.3."""
+    assert json.loads(convert_to_json(text.encode())) == {"a": of_kubectl}
+    assert json.loads(next(convert_documents(text.encode()))) == {"a": of_yaml}
+
+
+def test_keys_stay_on_their_lines_around_a_merge_key() -> None:
+    lines = convert_to_json(b"a:\n  b: 1\n<<:\n  a: 2\n  c: 3\nd: 4\n").split(b"\n")
+    assert (json.loads(b"".join(lines)), lines[5][:3]) == ({"a": 2, "c": 3, "d": 4}, b'"d"')
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,103 @@
+"""The user's values reach the charts of deployers, and one that no chart uses does not pass."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.manifests.chart_demands import report_unused
+from kubeproof.conformance.manifests.discovery import discover
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from tests.conformance.cli.test_chart_values import CHART, write_chart
+from tests.conformance.cli.test_repositories import needs_helm
+from tests.conformance.systems.kubernetes.inputs.test_capabilities import DEPLOYERS
+
+pytestmark = [needs_helm, pytest.mark.long]
+
+SETTINGS = """\
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: settings
+  annotations: {{ if .Values.ingress.enabled }}{{ toJson .Values.ingress.annotations }}{{ end }}
+data:
+  random: {{ randAlpha 20 }}
+  image: {{ with .Values.image }}{{ .name }}:{{ .tag | default "latest" }}{{ end }}
+  computed: a{{ index .Values (print "com" "puted") }}
+  {{- range $key, $value := .Values.env }}
+  {{ upper $key }}: {{ b64enc $value }}
+  {{- end }}
+"""
+FILES = {
+    "Chart.yaml": CHART + "dependencies: [{name: db, alias: store, condition: store.enabled}]",
+    "values.yaml": "{ingress: {enabled: false, annotations: {}}, image: {name: web}, env: {a: b}}",
+    "templates/settings.yaml": SETTINGS,
+    "charts/db/Chart.yaml": CHART.replace("web", "db"),
+    "charts/db/templates/db.yaml": "{{ if .Values.backup }}{{ .Values.global.region }}{{ end }}",
+}
+RIGHT = (
+    "replicas=2 image.tag=latest ingress.annotations.a=b computed=b env.c=d store.enabled=true store.backup=false global.region=a"
+)
+WRONG = "replcas=2 image.tga=1 web.replicas=2 backup=false db.backup=false ingress.enbled=true"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def list_unused(**options):
+    settings = Settings(**options)
+    return [result.subject for result in report_unused(settings, discover(settings, Limits(), ChartStore()), [], Limits())]
+
+
+def count_replicas(**options):
+    applications = discover(Settings(files=["."], **options), Limits(), ChartStore())
+    manifests = [manifest for each in applications for manifest in read_manifests(each.render(Limits()), Limits())]
+    return [manifest.value["spec"]["replicas"] for manifest in manifests if manifest.value["kind"] == "Deployment"]
+
+
+def test_only_the_keys_that_no_template_reads_are_unused():
+    write_chart(FILES)
+    unused = list_unused(files=["web"], set=[*RIGHT.split(), *WRONG.split()])
+    assert unused == [f"--set {text.partition('=')[0]}" for text in WRONG.split()]
+
+
+def test_a_file_needs_one_key_that_is_used():
+    write_chart(FILES)
+    texts = {"some.yaml": "{replicas: 2, other: 1}", "empty.yaml": "# none\n", "nested.yaml": "web: {replicas: 2}"}
+    for name, text in texts.items():
+        Path(name).write_text(text)
+    assert list_unused(files=["web"], values=[*texts]) == ["nested.yaml"]
+
+
+@pytest.mark.parametrize("deployer", DEPLOYERS)
+def test_values_reach_the_chart_of_a_deployer(deployer):
+    write_chart({"values.yaml": "replicas: 3", "../.three.yaml": "replicas: 4"})
+    for name, text in DEPLOYERS[deployer].items():
+        Path(name).write_text(text)
+    assert count_replicas(values=[".three.yaml"]) == [4]
+    assert count_replicas(values=[".three.yaml"], set=["replicas=5"]) == [5]
+    assert list_unused(files=["."], values=[".three.yaml"], set=["replicas=5", "replcas=5"]) == ["--set replcas"]
+
+
+def test_the_users_values_override_those_of_a_release_and_keep_its_others():
+    write_chart({"../.four.yaml": "replicas: 4"})
+    releases = [
+        {"name": "a", "namespace": "a", "chart": "./web", "values": [{"replicas": 3}]},
+        {"name": "b", "namespace": "b", "chart": "./web", "setString": [{"name": "replicas", "value": "6"}]},
+    ]
+    Path("helmfile.yaml").write_text(json.dumps({"releases": releases}))
+    assert count_replicas(set=["other=1"]) == [3, 6]
+    assert count_replicas(values=[".four.yaml"]) == [4, 6]
+    assert count_replicas(set=["replicas=5"]) == [5, 5]
+
+
+def test_a_chart_that_renders_the_owners_keeps_the_values_to_itself():
+    owner = DEPLOYERS["argocd"]["app.yaml"].replace("{name: web}", "{name: {{ .Values.name }} }")
+    write_chart({"../apps/Chart.yaml": CHART, "../apps/templates/app.yaml": owner})
+    assert count_replicas(set=["name=shop", "replicas=5"]) == [2]
+    assert list_unused(files=["."], set=["name=shop", "replicas=5"]) == ["--set replicas"]
