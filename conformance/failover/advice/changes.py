@@ -13,6 +13,7 @@ from math import ceil, floor, inf
 from typing import Any
 
 from kubeproof.conformance.failover.advice.caveats import name_some
+from kubeproof.conformance.failover.inputs.anonymous import ask_for_access
 from kubeproof.conformance.failover.inputs.description import GivenEndpoint
 from kubeproof.conformance.failover.inputs.expansion import read_endpoint, spread_over_zones
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
@@ -202,6 +203,12 @@ def _connect_members(spec: ClusterSpec) -> Changed:
 # ---- the endpoint
 
 
+def _prepare_check(spec: ClusterSpec, sentence: str, *, has_credentials: bool = False) -> str:
+    """Put before a new request for a server's health what it needs. Without that, it would take every server out."""
+    access = "" if has_credentials else ask_for_access(spec.plane)
+    return f"first {access}; then {sentence}" if access else sentence
+
+
 def _add_backends(spec: ClusterSpec) -> Changed:
     endpoint = spec.plane.endpoint
     if endpoint.kind == "single" or endpoint.is_elected:
@@ -267,6 +274,8 @@ def _heed_script(spec: ClusterSpec) -> Changed:
     heeded = read_endpoint(spec.plane, convert(strip_sources(scripts[0].keys), GivenEndpoint))
     balancing = heeded.balancing if endpoint.kind == heeded.kind == "vip" else endpoint.balancing
     sentence = f"remove the weight of keepalived's script, which never moves the address, since {scripts[0].reason}"
+    if scripts[0].keys["check"]["path"].content.startswith("/"):
+        sentence = _prepare_check(spec, sentence, has_credentials=heeded.has_credentials)
     return _swap_endpoint(spec, sentence, replace(endpoint, vrrp=heeded.vrrp, balancing=balancing))
 
 
@@ -285,11 +294,14 @@ def _track_balancer(spec: ClusterSpec) -> Changed:
 
 def _add_balancer(spec: ClusterSpec) -> Changed:
     endpoint = spec.plane.endpoint
+    sentence = "put a redundant load balancer in front of all API servers"
+    if endpoint.kind == "single":  # The new balancer has the default check.
+        sentence = _prepare_check(spec, sentence)
     if endpoint.kind in ("single", "dns"):
         endpoint = replace(endpoint, kind="balancer", backends=tuple(spec.plane.list_hosts(API_SERVER)))
     elif endpoint.is_elected or endpoint.vrrp:
         return None
-    return _swap_endpoint(spec, "put a redundant load balancer in front of all API servers", replace(endpoint, is_hosted=False))
+    return _swap_endpoint(spec, sentence, replace(endpoint, is_hosted=False))
 
 
 def _replace_session(spec: ClusterSpec) -> Changed:
@@ -298,7 +310,7 @@ def _replace_session(spec: ClusterSpec) -> Changed:
         return None
     balancer = Endpoint("balancer", tuple(spec.plane.list_hosts(API_SERVER)), QUICK_CHECK._replace(closes_connections=True))
     sentence = "replace the virtual address with a redundant load balancer that checks /readyz and closes dead connections"
-    return _swap_endpoint(spec, sentence, balancer)
+    return _swap_endpoint(spec, _prepare_check(spec, sentence), balancer)
 
 
 def _probe_servers(spec: ClusterSpec) -> Changed:
@@ -322,7 +334,8 @@ def describe_readiness_check(spec: ClusterSpec) -> str:
     """Return how to let the endpoint check /readyz. If its files have such a check already, that only has to be repaired."""
     providers = spec.facts.balancers or spec.facts.routers
     repairs = [own.check_repair for own in providers if own.keys["kind"].content == spec.plane.endpoint.kind]
-    return next(filter(None, repairs), "let the endpoint check /readyz")
+    sentence = next(filter(None, repairs), "let the endpoint check /readyz")
+    return _prepare_check(spec, sentence, has_credentials=spec.plane.endpoint.has_credentials)
 
 
 def _check_readiness(spec: ClusterSpec) -> Changed:

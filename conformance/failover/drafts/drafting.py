@@ -21,11 +21,19 @@ from kubeproof.conformance.failover.drafts.inventories import (
     find_distribution,
     find_release,
 )
+from kubeproof.conformance.failover.drafts.timers import list_unread_timers
 from kubeproof.conformance.failover.inputs.clients import NODE_ENDPOINT
 from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
 from kubeproof.conformance.failover.inputs.readers.addresses import is_name
-from kubeproof.conformance.failover.inputs.readers.installers import INSTALLERS, KUBESPRAY, TIMERS, find_installer_with_timers
+from kubeproof.conformance.failover.inputs.readers.installers import (
+    INSTALLERS,
+    KUBESPRAY,
+    TIMERS,
+    find_installer_with_timers,
+    list_default_flags,
+    list_unclear_etcd_types,
+)
 from kubeproof.conformance.failover.inputs.readers.provisioning import SIGNS, list_installations
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, Source
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
@@ -37,12 +45,6 @@ ZONES = "zones"
 OPTION = Source("--release")
 OF_ENDPOINT = ("nginx", "kubectl")
 """The tools among INSTALLERS whose files describe only the endpoint."""
-TIMER = re.compile(
-    r"election.?timeout|heartbeat.?interval|leader.?elect|lease.?duration|renew.?deadline|retry.?period|node.?monitor"
-    r"|unreachable.?toleration|eviction.?rate|shutdown.?delay",
-    re.IGNORECASE,
-)
-"""The modelled flags, however an installer spells them."""
 TIMERS_NAMED_MAX = 4
 WITHOUT_PROBES = ("k0s", "RKE", "MicroK8s", "kube-apiserver")
 """With these, the API server is no static pod. Its supervisor, Docker or systemd restarts it only if it exits."""
@@ -131,7 +133,6 @@ def _draft_zones(spec: ClusterSpec, census: Census | None) -> Entry:
 
 
 def _draft_etcd(spec: ClusterSpec, census: Census | None) -> Iterator[Entry]:
-    facts = spec.facts
     if spec.lines.written.get(ETCD):
         return
     if census and census.etcd:
@@ -140,8 +141,7 @@ def _draft_etcd(spec: ClusterSpec, census: Census | None) -> Iterator[Entry]:
     if census and census.is_uneven:
         yield Entry(ETCD, PLACEHOLDER, "only some control-plane nodes run it, so write `machines` in place of `zones` and `etcd`")
         return
-    is_shown = facts.has_local_etcd or facts.members or any("etcd-servers" in own.flags for own in facts.flag_sets)
-    if ETCD in spec.ignorable or (is_invented(spec) and not is_shown):
+    if ETCD in spec.ignorable or (is_invented(spec) and not spec.facts.shows_etcd):
         yield Entry(ETCD, PLACEHOLDER, "stacked (on the control-plane nodes), {external: {a: 3}} or managed")
 
 
@@ -181,21 +181,17 @@ def _draft_flags(spec: ClusterSpec) -> Iterator[Entry]:
     """An installer has timers of its own even if its files set none. They are open unless its defaults are known and apply."""
     if spec.lines.written.get("flags"):
         return
-    read = {flag.source for process in spec.plane.processes for flag in process.flags.values()}
-    places = [
-        str(text.locate(number))
-        for text in spec.lines.texts.values()
-        if text is not spec.lines.written.within and TIMER.search(text.content)
-        for number, line in enumerate(text.lines, 1)
-        if TIMER.search(line.partition("#")[0]) and text.locate(number) not in read
-    ]
+    places = [*map(str, dict.fromkeys([*list_unclear_etcd_types(spec.facts), *list_unread_timers(spec)]))]
     comment = "as in {etcd: {election-timeout: 5000}}, or {} if neither you nor your installer's defaults change a timer"
-    if installer := find_installer_with_timers(spec.facts):
-        defaults = TIMERS[installer].flags
+    installer = find_installer_with_timers(spec.facts)
+    if installer and TIMERS[installer].is_complete:
+        defaults = list_default_flags(spec.facts, installer)
         if not places:
             yield Entry("flags", defaults, f"the defaults of {installer}")
             return
         comment = f"your changes to the defaults of {installer}, which are {format_content(defaults)}"
+    elif installer:
+        comment += f"; {format_content(TIMERS[installer].flags)} of {installer} applies anyway"
     if places:
         further = f" and {len(places) - TIMERS_NAMED_MAX} more" if len(places) > TIMERS_NAMED_MAX else ""
         comment += f"; see {', '.join(places[:TIMERS_NAMED_MAX])}{further}"

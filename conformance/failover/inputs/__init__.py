@@ -7,6 +7,7 @@
     merging/  flags  gates  versions            what these say together
     layout  expansion  records  plane  spec     one record for each process
     clients                                     the address of each client
+    anonymous                                   whether a health check needs credentials
     unsupported                                 advice on the setups that have no model
     lines                                       where each setting is written
     nodes  webhooks                             the Nodes that no dump has, and the webhooks that could change the table

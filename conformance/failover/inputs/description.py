@@ -55,6 +55,7 @@ class Check(Struct):
     failures: Positive | None = None
     successes: Positive = 1
     sequential: bool = False
+    credentials: bool = False
 
 
 class GivenElection(Struct, rename="kebab"):

@@ -17,6 +17,7 @@ from pathlib import Path
 from kubeproof.conformance.failover.inputs import talos_patches
 from kubeproof.conformance.failover.inputs.parsing import open_text, parse_documents
 from kubeproof.conformance.failover.inputs.readers import (
+    authentication,
     clients,
     cluster_api,
     cluster_class,
@@ -109,7 +110,8 @@ def is_balancer_file(text: Text) -> bool:
 
 def discover(texts: Sequence[Text], limits: Limits, others: Sequence[Text] = ()) -> Facts:
     """Read the files of one cluster. They may refer to `others`, which no reader takes. Raises InvalidInput."""
-    discovery = _Discovery(Facts(), limits)
+    paths = dict.fromkeys(text.folder or text.file for text in (*texts, *others))
+    discovery = _Discovery(Facts(paths=[*paths]), limits)
     for text in texts:
         discovery.read(text)
     for patch in talos_patches.open_listed(discovery.facts, [*texts, *others], limits):
@@ -319,7 +321,7 @@ class _Discovery:
         if cluster_api.read(facts, document):
             self._of_cluster_api.append(document)
             return True
-        if any(read(facts, document) for read in (kubeadm.read, talos.read, kube_vip.read)):
+        if any(read(facts, document) for read in (kubeadm.read, talos.read, kube_vip.read, authentication.read)):
             return True
         if manifest.metadata.get("namespace") == "kube-system" and kind != "ReplicaSet":
             for container in document.get("spec", "template", "spec", "containers").list_items():

@@ -129,7 +129,8 @@ def read_endpoint(plane: Plane, given: GivenEndpoint, *keys: str) -> Endpoint:
     servers = plane.list_hosts(API_SERVER)
     _require_known(given.backends, servers, (*keys, "backends"))
     backends = tuple(server for server in servers if server in (given.backends or servers))
-    endpoint = Endpoint(given.kind, backends, is_hosted=given.zone is not None or bool(given.machines))
+    is_hosted = given.zone is not None or bool(given.machines)
+    endpoint = Endpoint(given.kind, backends, is_hosted=is_hosted, has_credentials=given.check.credentials)
     if endpoint.is_elected:
         if workers := plane.workers.intersection(given.machines):
             problem = (

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from difflib import get_close_matches
 from fractions import Fraction
 from functools import cache
-from math import isfinite
+from math import inf, isfinite
 
 from kubeproof.conformance.failover.inputs.gates import is_decisive_gate
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD, RETRY_AFTER, WATCH_GRACE
@@ -55,7 +55,10 @@ IRRELEVANT = {
     "nodes that report, or have never reported": r"default-not-ready-toleration-seconds|node-startup-grace-period",
     "the Lease is a node's heartbeat": r"node-status-(update|report)-frequency|nodeStatus(Update|Report)Frequency",
 }
-"""The names of the flags that cannot change a failover, by what they are about."""
+"""The names of the flags that cannot change a failover, by what they are about.
+
+The API server's `anonymous-auth` and `authentication-config` matter only to health checks (anonymous.py).
+"""
 HARMLESS = {
     "leader-elect": "true",
     "leader-elect-resource-lock": "leases",
@@ -79,8 +82,14 @@ HINTS = {EVICTION_TIMEOUT: " (it was removed: set default-unreachable-toleration
 OLD_GRACE_PERIOD_S = 40.0
 LIVENESS = "liveness"
 """The time of an API server's probe, which is merged like a flag."""
+PROBE = "livenessProbe"
+"""The time for which the probes of a frozen static pod must fail, or `never`. It is merged like a flag, too."""
 LEASE_FLAGS = ("leader-elect", "leader-elect-resource-namespace", "leader-elect-resource-name")
 GATES_FLAG = "feature-gates"
+ETCD_SERVERS = "etcd-servers"
+ALL_MEMBERS = "all"
+"""In place of their addresses, that flag may have this word."""
+AUTHENTICATION_FILE = "authentication-config"
 COORDINATOR = "coordinated-leadership"
 """The prefix of the flags for the Lease of the election controller."""
 TRUE = ("true", "t", "1")
@@ -106,6 +115,8 @@ def is_modelled(component: str, name: str, version: Version) -> bool:
     _, defaults = read_timers(component, {}, version)
     if component == API_SERVER and re.fullmatch(f"{COORDINATOR}-(lease-duration|renew-deadline|retry-period)", name):
         return True
+    if name == PROBE:
+        return component != KUBELET
     return name in defaults or (component in ELECTED and name in LEASE_FLAGS)
 
 
@@ -178,6 +189,8 @@ def read_timers(component: str, flags: Flags, version: Version) -> tuple[Timers,
     if component in SERVING and GATES_FLAG in flags and split_gates(flags[GATES_FLAG].text)[0]:
         election = reader.read_election(COORDINATOR) if component == API_SERVER else timers.election
         timers = timers._replace(election=election, is_coordinated=True)
+    if PROBE in flags:
+        timers = timers._replace(probe_s=inf if flags[PROBE].text == "never" else reader.read(PROBE, 0.0, parse_duration))
     if EVICTION_TIMEOUT in flags:
         reader.read(EVICTION_TIMEOUT, 0.0, parse_duration)  # It must be valid, and has no effect.
     return timers, {**flags, **reader.defaults}

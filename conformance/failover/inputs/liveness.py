@@ -1,6 +1,6 @@
 """Ends the pause of a static pod that never resumes: its liveness probe gets no response, so its kubelet restarts it.
 
-The other static pods of a machine are assumed to have the probe of its API server, as kubeadm and RKE2 write them.
+A static pod whose own probe is not known is assumed to have that of its machine's API server, as kubeadm and RKE2 write them.
 """
 
 from __future__ import annotations
@@ -41,11 +41,14 @@ def _restart(plane: Plane, fault: Fault, schedule: Schedule) -> Iterator[Fault]:
 
 def _bound_kill(plane: Plane, host: str, component: str, schedule: Schedule) -> float:
     """Return the seconds until a kubelet has killed a paused process, which does not react to SIGTERM."""
-    server = plane.get(host, API_SERVER)
+    process = plane.get(host, component)
     kubelet = plane.get(host, KUBELET)
     is_pod = component in SERVING or (component == ETCD and plane.version.distribution != "talos")
     is_probed = kubelet and kubelet.health is Health.UP and not any(fault.hits(host, KUBELET) for fault in schedule)
-    if not (server and is_pod and is_probed):
+    if not (process and is_pod and is_probed):
         return inf
-    probes = server.timers.liveness / PROBE_PERIOD_S
-    return PROBE_PERIOD_S + probes * PROBE_TIMEOUT_S + server.timers.shutdown.kill_s
+    seconds = process.timers.probe_s
+    if seconds is None:
+        server = plane.get(host, API_SERVER)
+        seconds = server.timers.liveness if server else inf
+    return PROBE_PERIOD_S + seconds / PROBE_PERIOD_S * PROBE_TIMEOUT_S + process.timers.shutdown.kill_s

@@ -119,6 +119,8 @@ class Timers(NamedTuple):
     """Whether it has the feature gate CoordinatedLeaderElection. The `election` of an API server is then its controller's."""
     shutdown: Shutdown = Shutdown()
     pod: Pod = Pod()
+    probe_s: float | None = None
+    """The `liveness` of its own static pod while that is frozen. Without it, that of the API server on its machine applies."""
 
 
 class Vrrp(NamedTuple):
@@ -153,6 +155,8 @@ class Endpoint:
     """Whether it has its list of servers from the Service `kubernetes`, which it reads through one of them."""
     fallback: tuple[str, ...] | None = None
     """The servers that it reaches even if that list lacks them. None means that the input does not say."""
+    has_credentials: bool = field(default=False, compare=False)
+    """Whether its check has a client certificate or a token, for advice only."""
 
     @property
     def is_balancing(self) -> bool:

@@ -11,6 +11,7 @@ from itertools import combinations
 from math import inf
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.inputs.anonymous import ask_for_access
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Health, Process
 from kubeproof.conformance.run.english import format_count, join_with_and
@@ -34,6 +35,8 @@ class Remains:
 
     def __init__(self, plane: Plane, lost: Collection[str]) -> None:
         self._plane = plane
+        access = ", with credentials or anonymous access for that check" if ask_for_access(plane) else ""
+        self._redundant_address = REDUNDANT_ADDRESS + access
         self._lost = {*lost, *[process.host for process in plane.processes if process.health is Health.UNREACHABLE]}
         self._members = {member.host for member in self._list_alive(ETCD)}
         self.has_quorum = 2 * len(self._members) > len(plane.list_hosts(ETCD))
@@ -60,7 +63,7 @@ class Remains:
                 return Stop(f"for {client}, {stop.effect}", stop.prevention, client)
         for operator in plane.operators:  # Unlike a static pod, a lost replica is replaced.
             if not any(map(self._can_lead, plane.list_processes(operator))):
-                return Stop(f"no replica of {operator} reaches the API", f"{operator} with {REDUNDANT_ADDRESS}", operator)
+                return Stop(f"no replica of {operator} reaches the API", f"{operator} with {self._redundant_address}", operator)
         return None
 
     def _list_alive(self, component: str) -> list[Process]:
@@ -74,14 +77,14 @@ class Remains:
     def _find_dead_end(self, endpoint: Endpoint) -> Stop | None:
         """Return why a client of an address may never reach a working API server again."""
         if self._serving.isdisjoint(endpoint.backends):
-            return Stop(f"the address of the API leads only to {join_with_and(endpoint.backends)}", REDUNDANT_ADDRESS)
+            return Stop(f"the address of the API leads only to {join_with_and(endpoint.backends)}", self._redundant_address)
         holders = self._list_alive(ENDPOINT)
         if endpoint.is_elected:
             holders = [*filter(self._can_lead, holders)]
         if endpoint.is_hosted and not holders:
             return Stop("no machine is left to provide the address of the API", "that address on a further machine")
         if host := next(self._list_traps(endpoint, [holder.host for holder in holders]), None):
-            return Stop(f"clients can stay with {host}, which does not serve them", REDUNDANT_ADDRESS)
+            return Stop(f"clients can stay with {host}, which does not serve them", self._redundant_address)
         return None
 
     def _list_traps(self, endpoint: Endpoint, holders: Collection[str]) -> Iterator[str]:
@@ -108,7 +111,7 @@ class Remains:
     def _find_unchecked(self, endpoint: Endpoint) -> Stop | None:
         dead = [host for host in endpoint.backends if host not in self._serving]
         if dead and not endpoint.balancing.has_check:
-            return Stop(f"the address of the API has no health check, and keeps leading to {dead[0]}", REDUNDANT_ADDRESS)
+            return Stop(f"the address of the API has no health check, and keeps leading to {dead[0]}", self._redundant_address)
         return None
 
 

@@ -269,3 +269,64 @@ def test_one_server_is_not_taken_for_the_endpoint_if_a_provider_creates_that(pro
     )
     spec = read_spec(["capi.yaml"], Limits())
     assert (spec.plane.endpoint.kind, "endpoint" in spec.ignorable) == (kind, kind == "balancer")
+
+
+INVENTORY = f"{KUBESPRAY}[etcd:children]\nkube_control_plane\n"
+RKE = "nodes:\n" + "".join(f"- address: m{number}\n  role: [controlplane, etcd]\n" for number in (1, 2, 3))
+KUBEKEY = (
+    "apiVersion: kubekey.kubesphere.io/v1alpha2\nkind: Cluster\nspec:\n roleGroups: {etcd: ['m[1:3]'], master: ['m[1:3]']}\n"
+)
+
+
+@pytest.mark.parametrize(
+    ("texts", "members"),
+    [
+        ([INVENTORY], 3),
+        ([INVENTORY, "etcd_deployment_type: host\n"], 3),
+        ([INVENTORY, "etcd_deployment_type: kubeadm\n"], 1),
+        ([f"{INVENTORY}[all:vars]\netcd_deployment_type=kubeadm\n"], 1),
+        ([RKE], 3),
+        ([KUBEKEY], 3),
+        ([f"{KUBEKEY} etcd: {{type: kubeadm}}\n"], 1),
+        ([OPENSHIFT], 3),
+        ([KOPS], 1),
+    ],
+    ids=range(9),
+)
+def test_each_api_server_has_the_members_that_its_installer_gives_it(texts, members):
+    keys = draft(*texts) | {"endpoint": "balancer"}
+    for flags in (keys["flags"].replace("FILL_IN", "{}"), "{}"):  # An earlier description does not list them.
+        plane = read_spec(save(keys | {"flags": flags}), Limits()).plane
+        assert [len(server.members) for server in plane.list_processes("kube-apiserver")] == [members] * 3
+
+
+@pytest.mark.parametrize(
+    ("variables", "is_open"),
+    [
+        ('kube_apiserver_pod_eviction_unreachable_timeout_seconds: "900"', True),
+        ("kube_apiserver_request_timeout: 5m", True),
+        ("kube_controller_brand_new_period: 1s", True),
+        ("kube_api_anonymous_auth: false", True),
+        ("kube_kubeadm_apiserver_extra_args:\n  goaway-chance: 0.01", True),
+        ("kube_kubeadm_controller_extra_args: {unhealthy-zone-threshold: 1}", True),
+        ("kube_kubeadm_scheduler_extra_args: '{{ others }}'", True),
+        ("etcd_extra_vars:\n  ETCD_PRE_VOTE: false", True),
+        ("kube_feature_gates:\n- CoordinatedLeaderElection=true", True),
+        ("kubeadm_patches:\n- target: etcd", True),
+        ("etcd_deployment_type: '{{ chosen }}'", True),
+        ("services:\n  kube-api:\n    extra_args:\n      novel: 1", True),
+        ('kube_apiserver_pod_eviction_not_ready_timeout_seconds: "900"', False),
+        ("kube_api_anonymous_auth: true\nkubeadm_patches: []\nkube_kubeadm_apiserver_extra_args: {}", False),
+        ("kube_kubeadm_apiserver_extra_args:\n  audit-log-maxage: 3\ndns_timeout: 2", False),
+        ("services:\n  etcd:\n    backup_config:\n      interval_hours: 6", False),
+        ("# kube_apiserver_request_timeout: 5m\nkube_version: 1.34.1", False),
+    ],
+    ids=range(17),
+)
+def test_a_variable_that_could_change_a_failover_leaves_the_flags_open(variables, is_open):
+    assert (draft(INVENTORY, variables)["flags"] == "FILL_IN") == is_open
+
+
+def test_a_redundant_balancer_alone_does_not_say_where_etcd_runs():
+    keys = draft(files.HAPROXY, files.KEEPALIVED)
+    assert (keys["zones"], keys["etcd"]) == (OPEN, "FILL_IN")

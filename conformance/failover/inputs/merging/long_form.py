@@ -3,8 +3,9 @@
 When several files describe the same thing, they are combined by these rules:
 
 - Machines come from the first of these that is given: `machines`, a dump, `zones`, or the installer's files. If there is none,
-  three or more servers of a redundant balancer are the nodes. Anything else is a guess and a gap: one node for each server or
-  each member of etcd, or else three nodes. A file of k3s without a datastore stands for one node.
+  three or more servers of a redundant balancer are the nodes, provided that a file says where etcd runs. Anything else is a
+  guess and a gap: one node for each server or each member of etcd, or else three nodes. A file of k3s without a datastore stands
+  for one node.
 - Addresses are not part of `zones`. So its first machine gets the first address in the balancer's list, its second machine the
   second, and so on.
 - Flags in a description override those in other files, and a patch overrides its base. Different nodes may have different
@@ -28,6 +29,8 @@ from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.flags import LIVENESS, Flags
 from kubeproof.conformance.failover.inputs.merging.clients import merge_clients
 from kubeproof.conformance.failover.inputs.merging.endpoints import choose_endpoint, overlay
+from kubeproof.conformance.failover.inputs.merging.health_checks import note_failing_checks
+from kubeproof.conformance.failover.inputs.merging.idle_keys import reject_idle_keys, reject_idle_paths
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.merging.member_lists import choose_member_list
 from kubeproof.conformance.failover.inputs.merging.members import place_members, resolve_members
@@ -113,6 +116,9 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
             _note_crowded_domains(inventory, facts)
     tree["versions"] = merge_versions(inventory, facts, stated, version)
     merge_clients(tree, inventory, facts)
+    reject_idle_keys(given, written, tree)
+    reject_idle_paths(given, written, facts)
+    note_failing_checks(facts, tree, stated, servers)
     _hoist_common(tree)
     for name, texts in given.unread.items():
         facts.gaps.setdefault(name, dict.fromkeys(texts))

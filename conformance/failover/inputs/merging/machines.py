@@ -224,9 +224,8 @@ class Inventory:
             listed = "server of the balancer" if backends else "member of etcd"
             # The gap `zones` says that not even the members are known, also in a stored description.
             name = "roles" if voters else "zones"
-            if not voters and _is_redundant(facts, backends):
-                assumed = f"each {listed} is a control-plane node with a member of etcd"
-                facts.scope.append(f"the table assumes that {assumed}; otherwise write `machines`")
+            if not voters and (facts.shows_etcd or self._given.etcd) and _is_redundant(facts, backends):
+                facts.scope.append(f"the table assumes that each {listed} is a control-plane node; otherwise write `machines`")
             else:
                 facts.add_gap(name, f"the machines, of which each {listed} is taken as a control-plane node ({ADVICE})")
         elif facts.sqlite and not facts.has_local_etcd:

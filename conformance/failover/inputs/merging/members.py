@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.description import Description
-from kubeproof.conformance.failover.inputs.flags import Flags
+from kubeproof.conformance.failover.inputs.flags import ALL_MEMBERS, Flags
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, is_name, parse_host, parse_hosts, split_address
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, Machine, Value
@@ -18,7 +18,7 @@ ANY_ADDRESS = ("0.0.0.0", "::")
 
 def place_members(inventory: Inventory, given: Description, facts: Facts, etcd_servers: Sequence[Setting]) -> None:
     """Put the members on machines. `etcd_servers` has that flag of each API server. Raises InvalidKey."""
-    hosts = {host: flag.source for flag in etcd_servers for host in parse_hosts(flag.text)}
+    hosts = {host: flag.source for flag in etcd_servers if flag.text != ALL_MEMBERS for host in parse_hosts(flag.text)}
     used = [Machine("", source, addresses=[host]) for host, source in hosts.items() if host != LOCALHOST]
     if given.etcd not in (None, "stacked"):
         for machine in inventory.list_running(ETCD):
@@ -104,6 +104,8 @@ def resolve_members(
     inventory: Inventory, facts: Facts, server: Machine, flag: Setting, of_etcd: dict[str, Flags]
 ) -> Value | None:
     """Return the members that an API server names in etcd-servers. `of_etcd` has the flags of each member."""
+    if flag.text == ALL_MEMBERS:
+        return Value([*of_etcd], flag.source)
     names = []
     is_resolved = True
     for url in flag.text.strip(", ").split(","):

@@ -11,11 +11,14 @@ from __future__ import annotations
 from collections import ChainMap
 from collections.abc import Sequence
 
+from kubeproof.conformance.failover.inputs.anonymous import ANONYMOUS
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.flags import (
     ADVERTISE_ADDRESS,
+    FALSE,
     GATES_FLAG,
     LIVENESS,
+    PROBE,
     Flags,
     explain_unmodelled,
     is_decisive,
@@ -23,13 +26,14 @@ from kubeproof.conformance.failover.inputs.flags import (
     split_gates,
 )
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
+from kubeproof.conformance.failover.inputs.merging.health_checks import decide_anonymous
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.readers import installers
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import ENCRYPTED, Extent, Facts, FlagSet, Machine
 from kubeproof.conformance.failover.inputs.readers.shapes import IS_ENCRYPTED
 from kubeproof.conformance.failover.inputs.readers.texts import Field, has_variable, is_encrypted
-from kubeproof.conformance.failover.inputs.records import ETCD, Setting, Source
+from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Setting, Source
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -38,11 +42,21 @@ from kubeproof.impl.control_plane.cluster import API_SERVER
 
 EMBEDDED_ETCD = Source("pkg/etcd/etcd.go of k3s", default_of="k3s and RKE2")
 SLOW_ETCD = {"election-timeout": Setting("5000", EMBEDDED_ETCD), "heartbeat-interval": Setting("500", EMBEDDED_ETCD)}
+TALOS_PROBE = {PROBE: Setting("30s", Source("k8stemplates/scheduler.go and controller-manager.go", default_of="Talos"))}
+"""The defaults of a probe: 3 failures, every 10 s."""
 DEFAULTS = {
     ("k3s", ETCD): SLOW_ETCD,
-    ("k3s", API_SERVER): {LIVENESS: Setting("never", Source("pkg/daemons/executor/embed.go", default_of="k3s"))},  # It is no pod.
+    ("k3s", API_SERVER): {
+        LIVENESS: Setting("never", Source("pkg/daemons/executor/embed.go", default_of="k3s")),  # It is no pod.
+        ANONYMOUS: Setting("false", Source("k3s-io/k3s#3576", default_of="k3s")),
+    },
     ("rke2", ETCD): SLOW_ETCD,
-    ("talos", API_SERVER): {LIVENESS: Setting("never", Source("k8s/control_plane_static_pod.go", default_of="Talos"))},
+    ("rke2", API_SERVER): {ANONYMOUS: Setting("false", Source("rancher/rke2#7374", default_of="RKE2"))},
+    ("talos", API_SERVER): {
+        LIVENESS: Setting("never", Source("k8s/control_plane_static_pod.go", default_of="Talos")),
+        ANONYMOUS: Setting("false", Source("k8s/control_plane_final.go", default_of="Talos")),
+    },
+    **{("talos", component): TALOS_PROBE for component in ELECTED},
 }
 """The flags in which a distribution differs from Kubernetes and kubeadm."""
 DEPENDENT_TIMERS = (("election-timeout", "heartbeat-interval"), ("leader-elect-lease-duration", "leader-elect-renew-deadline"))
@@ -96,19 +110,21 @@ class FlagTable:
         if self._installer and self._version.distribution == "kubeadm":
             defaults = _drop_conflicting(defaults, own)
         flags = defaults | own
+        if component == API_SERVER and (anonymous := decide_anonymous(self._facts, own, defaults.get(ANONYMOUS))):
+            flags[ANONYMOUS] = anonymous
         return {name: flag for name, flag in flags.items() if name not in self._given.ignore}
 
     def _get_defaults(self, component: str) -> dict[str, Setting]:
         """Return the flags that the distribution sets, or else the installer whose files are not read."""
         if self._version.distribution != "kubeadm" or self._installer is None:
             return DEFAULTS.get((self._version.distribution, component), {})
-        path, flags = installers.TIMERS[self._installer]
-        source = Source(path, default_of=self._installer)
+        flags = installers.list_default_flags(self._facts, self._installer)
+        source = Source(installers.TIMERS[self._installer].path, default_of=self._installer)
         return {name: Setting(str(value), source) for name, value in flags.get(component, {}).items()}
 
     def keep_modelled(self, component: str, flags: Flags) -> dict[str, Setting]:
         """Return the flags that the records obey. Any other that could matter is a gap, whose value is never shown."""
-        kept = {}
+        kept = {ANONYMOUS: flags[ANONYMOUS]} if component == API_SERVER and ANONYMOUS in flags else {}
         if gates := flags.get(GATES_FLAG):
             is_coordinated, others = split_gates(gates.text)
             if GATE in [entry.partition("=")[0] for entry in others.split(",")] and not has_variable(others):
@@ -185,13 +201,15 @@ class FlagTable:
         for component, own, *_ in sets:
             for name, flag in own.items():
                 first = flags.setdefault(name, flag)
+                if name == ANONYMOUS and flag.text.lower() in FALSE:  # A check has to suit each server.
+                    flags[name] = flag
                 if name in overriding or not (is_decisive(name, flag.text) or is_decisive(name, first.text)):
                     continue
                 if is_encrypted(first.text) and is_encrypted(flag.text):
                     continue  # SOPS encrypts equal values differently, and the first is a gap already.
                 if _normalize(name, first) != _normalize(name, flag):
                     self._facts.add_gap(name, f"different values for {name} of {component}, at {first.source} and {flag.source}")
-                elif name not in (LIVENESS, GRACE_PERIOD) and any(
+                elif name not in (LIVENESS, PROBE, GRACE_PERIOD) and any(
                     other.extent is Extent.WHOLE and name not in other.flags for other in sets
                 ):
                     self._facts.add_gap(

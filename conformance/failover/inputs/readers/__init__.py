@@ -6,10 +6,11 @@
     talos_kinds                                    the other documents of Talos, and which of them could matter
     talos_replacements                             the settings that a JSON patch discards
     registration                                   the taints and labels that these installers give to nodes
+    authentication                                 the paths that anonymous requests may reach
     members                                        etcdctl's member list
     haproxy  keepalived  kube_vip                  the endpoint
     haproxy_sections  haproxy_syntax               the parts of its file, and the words that a line may have
-    haproxy_checks                                 the repair of a check that has no effect
+    haproxy_checks                                 the request of a check, and the repair of one that has no effect
     clients                                        kubeconfigs, and the addresses of workloads
     scripts                                        the lines of other files that may change a setting
     provisioning                                   the commands that install a control plane

@@ -123,7 +123,9 @@ def _read_control_plane(facts: Facts, spec: Field) -> None:
     for key in ("initConfiguration", "joinConfiguration"):
         kubeadm.read_node(facts, configuration.get(key), is_server=True)
     for file in configuration.get("files").list_items():
-        if not DECISIVE_FILE.search(file.get("path").text):
+        if "AuthenticationConfiguration" in file.get("content").text:
+            facts.embedded.append(file.get("content").open())
+        elif not DECISIVE_FILE.search(file.get("path").text):
             _check_command(facts, file.get("content"))
         elif file.get("content") and not file.get("encoding"):
             facts.embedded.append(file.get("content").open())

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from math import ceil
+from typing import Any
 
-from kubeproof.conformance.failover.inputs.flags import LIVENESS
+from kubeproof.conformance.failover.inputs.flags import LIVENESS, PROBE
 from kubeproof.conformance.failover.inputs.lifecycle import GRACE_PERIOD
+from kubeproof.conformance.failover.inputs.liveness import PROBE_PERIOD_S, PROBE_TIMEOUT_S
 from kubeproof.conformance.failover.inputs.readers import k3s, kube_vip, shapes
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST, parse_host, parse_hosts
 from kubeproof.conformance.failover.inputs.readers.facts import (
@@ -194,8 +197,11 @@ def _read_container(facts: Facts, component: str, container: Field, spec: Field)
     elif "etcd-servers" in flags and parse_hosts(flags["etcd-servers"].text) == own:
         # The file stands for those of all nodes, each with its own address.
         flags["etcd-servers"] = flags["etcd-servers"]._replace(text=LOCALHOST)
+    probe = container.get("livenessProbe")
+    if probe or component != API_SERVER:
+        flags[PROBE] = _read_probe(facts, probe)
     if component == API_SERVER:
-        flags[LIVENESS] = _read_liveness(facts, container.get("livenessProbe"))
+        flags[LIVENESS] = _read_liveness(facts, probe)
         if spec.get(GRACE_PERIOD).value not in (None, Shutdown().kill_s):
             flags[GRACE_PERIOD] = spec.get(GRACE_PERIOD).setting
     facts.add_flags(component, flags, extent, node)
@@ -206,8 +212,20 @@ def _read_liveness(facts: Facts, probe: Field) -> Setting:
     request = f"{probe.get('httpGet', 'path').text} {probe.get('exec', 'command').text}"
     if not re.search(r"/(livez|healthz|readyz)(?!/)", request) or "exclude=etcd" in request:
         return Setting("never", probe.source)
-    seconds = 1
-    for key, default in (("failureThreshold", 3), ("periodSeconds", 10)):
-        setting = probe.get(key).setting if probe.get(key).value else None
-        seconds *= facts.read_number(key, setting, Value(default, probe.source)).content
+    seconds = _read_threshold(facts, probe, "failureThreshold", 3) * _read_threshold(facts, probe, "periodSeconds", 10)
     return Setting(f"{seconds}s", probe.source)
+
+
+def _read_probe(facts: Facts, probe: Field) -> Setting:
+    """Return the time for which the probes of a frozen process must fail. Its port stays open, so `tcpSocket` never does."""
+    if not (probe.get("httpGet") or probe.get("exec") or probe.get("grpc")):
+        return Setting("never", probe.source)
+    # liveness.py assumes kubeadm's ratio of the timeout to the period, so a longer timeout counts as a longer period.
+    least = ceil(_read_threshold(facts, probe, "timeoutSeconds", 1) * PROBE_PERIOD_S / PROBE_TIMEOUT_S)
+    period = max(least, _read_threshold(facts, probe, "periodSeconds", 10))
+    return Setting(f"{_read_threshold(facts, probe, 'failureThreshold', 3) * period}s", probe.source)
+
+
+def _read_threshold(facts: Facts, probe: Field, key: str, default: int) -> Any:
+    setting = probe.get(key).setting if probe.get(key).value else None
+    return facts.read_number(key, setting, Value(default, probe.source)).content

@@ -137,6 +137,16 @@ class Provider:
     """Whether only a vague name, such as `masters`, suggests that its servers are API servers."""
 
 
+class HealthRequest(NamedTuple):
+    """The request of a health check, and the responses with which it passes."""
+
+    path: str
+    source: Source
+    has_credentials: bool = False
+    accepts_success: bool = True
+    accepts_refusal: bool = False
+
+
 class PatchScope(NamedTuple):
     """The nodes that a patch of Talos is for. With neither a node nor a group, it is for all."""
 
@@ -238,6 +248,8 @@ class Facts:
     members: list[Machine] = field(default_factory=list)
     """Of these, the list that is about this cluster (merging/member_lists.py). A learner runs nothing."""
     has_local_etcd: bool = False
+    etcd_types: dict[str, Source] = field(default_factory=dict, repr=False)
+    """What the files of Kubespray or KubeKey say about who sets up etcd."""
     sqlite: Source | None = None
     """A file of k3s that names no datastore, and so allows only one server."""
     founder: str | None = None
@@ -257,6 +269,9 @@ class Facts:
     """The addresses that follow an election."""
     routers: list[Provider] = field(default_factory=list)
     """The addresses that VRRP moves."""
+    health_requests: list[HealthRequest] = field(default_factory=list)
+    authentication: list[Setting | None] = field(default_factory=list)
+    """Each AuthenticationConfiguration as a value of `anonymous-auth`, or None if it leaves that flag alone."""
     proxy_pods: dict[str, Source] = field(default_factory=dict)
     """The static pods of balancers and of keepalived, whose settings are in other files."""
     keys: Tree = field(default_factory=dict)
@@ -279,6 +294,8 @@ class Facts:
     """The manifests inside a configuration of Talos that mention a webhook."""
     included: list[Text] = field(default_factory=list)
     """The files that were read only because another names them."""
+    paths: list[str] = field(default_factory=list)
+    """The files and folders that the user has named."""
     recognised: list[Source] = field(default_factory=list)
     """The documents that are about a control plane."""
     unrecognised: list[Source] = field(default_factory=list)
@@ -292,6 +309,11 @@ class Facts:
     assumptions: list[str] = field(default_factory=list)
     scope: list[str] = field(default_factory=list)
     """What the first screen must say about how the files were read."""
+
+    @property
+    def shows_etcd(self) -> bool:
+        """Whether a file says where etcd runs."""
+        return self.has_local_etcd or bool(self.members) or any("etcd-servers" in own.flags for own in self.flag_sets)
 
     def add_gap(self, name: str, text: str, source: Source | None = None) -> None:
         """Note something that was not understood."""

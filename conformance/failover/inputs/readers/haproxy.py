@@ -11,8 +11,15 @@ from dataclasses import replace
 
 from kubeproof.conformance.failover.inputs.readers.addresses import LOCALHOST
 from kubeproof.conformance.failover.inputs.readers.facts import ENDPOINT_TIMERS, MALFORMED, Facts, Provider, Tree, Value
-from kubeproof.conformance.failover.inputs.readers.haproxy_checks import CHECKS, checks_without_tls, find_check_repair
-from kubeproof.conformance.failover.inputs.readers.haproxy_sections import Options, Section, Server, list_servers, parse_sections
+from kubeproof.conformance.failover.inputs.readers.haproxy_checks import (
+    CHECKS,
+    checks_without_tls,
+    find_check_repair,
+    find_request_line,
+    has_credentials,
+    read_request,
+)
+from kubeproof.conformance.failover.inputs.readers.haproxy_sections import Section, Server, list_servers, parse_sections
 from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, reject
 from kubeproof.conformance.failover.inputs.records import Setting, Source
 
@@ -105,6 +112,8 @@ def _read_backend(facts: Facts, backend: Section, frontends: list[Section]) -> P
     elif not any(LOOP.search(statement.text) for statement in backend.statements):
         provider.backends = [server.machine for server in servers]
     provider.keys["check"] = _read_check(facts, backend, servers)
+    if has_credentials(backend, servers):
+        provider.keys["check"]["credentials"] = Value(True, backend.source)
     provider.check_repair = find_check_repair(backend, servers)
     closing = [server.options["on-marked-down"] for server in servers if {"check", "on-marked-down"} <= server.options.keys()]
     provider.keys["closes-connections"] = Value(len(closing) == len(servers), closing[0].source if closing else MANUAL)
@@ -129,7 +138,7 @@ def _read_check(facts: Facts, backend: Section, servers: list[Server]) -> Tree:
     timeout = _read_time(facts, "timeout check", backend.get("timeout check"), 0)
     connecting = connect if 0 < connect.content < every.content else every
     check = {
-        "path": _read_path(facts, backend, servers[0].options),
+        "path": _read_path(facts, backend, servers),
         "every": every,
         "sequential": Value(True, Source("measured on 2.6", default_of="HAProxy")),
         "timeout": _find_largest([timeout, connecting]) if timeout.content else every,
@@ -143,19 +152,19 @@ def _read_check(facts: Facts, backend: Section, servers: list[Server]) -> Tree:
     return check
 
 
-def _read_path(facts: Facts, backend: Section, options: Options) -> Value:
-    """Return what a check notices. Of several kinds of check, the last one counts."""
-    last = backend.get(*CHECKS)
-    if last is None or last != backend.get("option httpchk"):
-        return Value("tcp", (last or options["check"]).source)
-    request = next((send for send in backend.list_values("http-check send") if "uri " in send.text), last)
+def _read_path(facts: Facts, backend: Section, servers: list[Server]) -> Value:
+    """Return what a check notices."""
+    options = servers[0].options
+    last = backend.get(*CHECKS) or options["check"]
+    line = find_request_line(backend)
+    if line is None:
+        return Value("tcp", last.source)
     if checks_without_tls(backend, options):
         facts.add_gap("haproxy", f"the check at {last.source}, which lacks check-ssl, so that every API server fails it")
-    path = re.search(r"(?:^| )(/readyz|/healthz|/livez)(?![\w/])", request.text)
-    accepts_refusal = any(re.search("40[13]", expected.text) for expected in backend.list_values("http-check expect"))
-    if path is None or accepts_refusal or "exclude=etcd" in request.text:
-        return Value("tcp", request.source)
-    return Value(path[1], request.source)
+    request = read_request(backend, servers, line)
+    facts.health_requests.append(request)
+    is_health = request.path in ("/readyz", "/healthz", "/livez") and "exclude=etcd" not in line.text
+    return Value(request.path if is_health and not request.accepts_refusal else "tcp", line.source)
 
 
 def _read_idle_timeout(facts: Facts, backend: Section, frontends: list[Section]) -> Value | None:

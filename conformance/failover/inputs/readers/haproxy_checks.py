@@ -1,10 +1,12 @@
-"""Tells why the `option httpchk` of a backend of HAProxy takes no server out, and what repairs that."""
+"""Reads the request of the `option httpchk` of a backend of HAProxy. If that takes no server out, it tells what repairs it."""
 
 from __future__ import annotations
 
 import re
 
+from kubeproof.conformance.failover.inputs.readers.facts import HealthRequest
 from kubeproof.conformance.failover.inputs.readers.haproxy_sections import Options, Section, Server
+from kubeproof.conformance.failover.inputs.records import Setting
 
 CHECKS = ("option httpchk", "option ssl-hello-chk", "option tcp-check", "option external-check")
 """The kinds of check. Of several, the last one counts."""
@@ -14,6 +16,32 @@ def checks_without_tls(backend: Section, options: Options) -> bool:
     """Whether `option httpchk` sends plain HTTP to the port of the API server, which refuses it."""
     has_tls = any("ssl" in connect.text.split() for connect in backend.list_values("http-check connect"))
     return not has_tls and not options.keys() & {"check-ssl", "ssl", "port"}
+
+
+def has_credentials(backend: Section, servers: list[Server]) -> bool:
+    """Whether the checks of all servers have a client certificate or a token."""
+    requests = [*backend.list_values("option httpchk")[-1:], *backend.list_values("http-check send")]
+    has_token = any("authorization" in request.text.lower() for request in requests)
+    return has_token or all("crt" in server.options for server in servers)
+
+
+def find_request_line(backend: Section) -> Setting | None:
+    """Return the line with the path that the check requests, if it is a request. Of several kinds, the last one counts."""
+    last = backend.get(*CHECKS)
+    if last is None or last != backend.get("option httpchk"):
+        return None
+    return next((send for send in backend.list_values("http-check send") if "uri " in send.text), last)
+
+
+def read_request(backend: Section, servers: list[Server], line: Setting) -> HealthRequest:
+    """Return the request on that line."""
+    path = re.search(r"(?:^| )(/[^\s?]*)", line.text)
+    expected = " ".join(rule.text for rule in backend.list_values("http-check expect"))
+    accepts_refusal = bool(re.search("40[13]", expected))
+    accepts_success = not re.fullmatch(r"r?status \W*40[13](\W+40[13])*\W*", expected)
+    return HealthRequest(
+        path[1] if path else "/", line.source, has_credentials(backend, servers), accepts_success, accepts_refusal
+    )
 
 
 def find_check_repair(backend: Section, servers: list[Server]) -> str:

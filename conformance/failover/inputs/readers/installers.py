@@ -6,6 +6,8 @@ import re
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kubeproof.conformance.failover.inputs.anonymous import ANONYMOUS
+from kubeproof.conformance.failover.inputs.flags import ALL_MEMBERS, ETCD_SERVERS, PROBE
 from kubeproof.conformance.failover.inputs.readers.facts import Extent, Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import Source
@@ -31,6 +33,8 @@ class Timers(NamedTuple):
 
     path: str
     flags: Mapping[str, Mapping[str, int | str]]
+    is_complete: bool = True
+    """False if it may change further timers."""
 
 
 INSTALLERS = (
@@ -41,7 +45,7 @@ INSTALLERS = (
         KUBESPRAY,
         "`zones` and `etcd` for the inventory, `node-endpoint: local`, `flags` for kube_kubeadm_*_extra_args",
         line=r" *\[?(kube[-_](control_plane|network_plugin|kubeadm_|controller_node_monitor|apiserver_pod_eviction)"
-        r"|kube-master[]:](?s:.{0,5000}?)k8s-cluster|loadbalancer_apis|etcd_deployment_type:)",
+        r"|kube-master[]:](?s:.{0,5000}?)k8s-cluster|loadbalancer_apis|etcd_(deployment_type|kubeadm_enabled):)",
     ),
     # Many playbooks have such groups and variables, and none of Kubespray's defaults.
     Installer(ANSIBLE, ALL_KEYS, line=r" *\[?kube[-_](master[]:]|apiserver_|controller_)"),
@@ -86,17 +90,39 @@ INSTALLERS = (
 )
 _SLOWER_ETCD = {"election-timeout": 5000, "heartbeat-interval": 250}
 _SLOWER_ELECTION = {"leader-elect-lease-duration": "60s", "leader-elect-renew-deadline": "30s"}
+_SHORT_GRACE = {"node-monitor-grace-period": "40s"}
+_EVERY_MEMBER = {ETCD_SERVERS: ALL_MEMBERS}
+_ETCD_SERVICE = {**_SLOWER_ETCD, PROBE: "never"}
+"""systemd restarts it only if it exits."""
+_NOT_ANONYMOUS = {ANONYMOUS: "false"}
 TIMERS: dict[str, Timers] = {
     KUBESPRAY: Timers(
-        "roles/*/defaults", {"etcd": _SLOWER_ETCD, "kube-controller-manager": {"node-monitor-grace-period": "40s"}}
+        "roles/*/defaults", {"etcd": _ETCD_SERVICE, "kube-apiserver": _EVERY_MEMBER, "kube-controller-manager": _SHORT_GRACE}
     ),
-    "RKE": Timers("cluster/defaults.go", {"etcd": {"election-timeout": 5000, "heartbeat-interval": 500}}),
-    "KubeKey": Timers("builtin/core/roles/defaults", {"etcd": _SLOWER_ETCD}),
+    "RKE": Timers(
+        "cluster/defaults.go, cluster/plan.go and kontainer-driver-metadata",
+        {
+            "etcd": {"election-timeout": 5000, "heartbeat-interval": 500},
+            "kube-apiserver": _EVERY_MEMBER | _NOT_ANONYMOUS,
+            "kube-controller-manager": _SHORT_GRACE,
+        },
+    ),
+    "KubeKey": Timers("builtin/core/roles/defaults", {"etcd": _ETCD_SERVICE, "kube-apiserver": _EVERY_MEMBER}),
     "MicroK8s": Timers(
         "microk8s-resources/default-args", {"kube-controller-manager": _SLOWER_ELECTION, "kube-scheduler": _SLOWER_ELECTION}
     ),
+    "kops": Timers("pkg/model/components/apiserver.go", {"kube-apiserver": _NOT_ANONYMOUS}, is_complete=False),
+    "k0s": Timers("pkg/component/controller/apiserver.go", {"kube-apiserver": _NOT_ANONYMOUS}, is_complete=False),
+    "OpenShift": Timers("observe_etcd_endpoints.go", {"kube-apiserver": _EVERY_MEMBER}, is_complete=False),
 }
-"""By the names of their gaps, the installers that are known to change timers although none of the user's files does."""
+"""By the names of their gaps, the installers that are known to change flags although none of the user's files does."""
+ETCD_TYPE = re.compile(
+    r"""^[^#\n]*?\betcd_(?:deployment_type|kubeadm_enabled(?=\W+true))["']? *[:=] *["']?(\S?\w*)""", re.MULTILINE
+)
+"""The variable of Kubespray that says who sets up etcd."""
+BY_KUBEADM = ("kubeadm", "internal", "true")
+"""If Kubespray or KubeKey leaves etcd to kubeadm, it is a static pod, and each API server gets only its own member."""
+BY_INSTALLER = ("host", "docker", "kubekey", "external")
 TELLING_NAME = re.compile(
     r"control.?plane|api.?server|controller.?manager|kube.?scheduler|etcd|kube.?vip|keepalived|^masters?$|kubernetes.?version",
     re.IGNORECASE,
@@ -115,11 +141,27 @@ def find_installer_with_timers(facts: Facts) -> str | None:
     return next((name for name in TIMERS if name in facts.gaps), None)
 
 
+def list_default_flags(facts: Facts, installer: str) -> Mapping[str, Mapping[str, int | str]]:
+    """Return the flags that a key of TIMERS gives to this cluster."""
+    flags = TIMERS[installer].flags
+    if installer in (KUBESPRAY, "KubeKey") and facts.etcd_types and facts.etcd_types.keys() <= {*BY_KUBEADM}:
+        return {component: own for component, own in flags.items() if own != _EVERY_MEMBER} | {"etcd": _SLOWER_ETCD}
+    return flags
+
+
+def list_unclear_etcd_types(facts: Facts) -> list[Source]:
+    """Return the lines that say who sets up etcd, if they disagree or have a variable."""
+    is_clear = any(facts.etcd_types.keys() <= {*known} for known in (BY_KUBEADM, BY_INSTALLER))
+    return [] if is_clear else [*facts.etcd_types.values()]
+
+
 def read_text(facts: Facts, text: Text) -> bool:
     """Note a file without objects if it is that of a known tool."""
     for installer in INSTALLERS:
         if installer.line and re.search(f"^(?:{installer.line})", text.content, re.MULTILINE):
             _add_gap(facts, installer, text.locate())
+            for found in ETCD_TYPE.finditer(text.content):
+                facts.etcd_types[found[1]] = text.locate(text.content.count("\n", 0, found.end()) + 1)
             return True
     return False
 
@@ -131,6 +173,9 @@ def read_object(facts: Facts, document: Field, *, is_custom: bool) -> bool:
     for installer in INSTALLERS:
         if installer.objects and re.match(installer.objects, f"{group}/{kind}"):
             _add_gap(facts, installer, document.source)
+            etcd = document.get("spec", "etcd")
+            if installer.name == "KubeKey" and (chosen := etcd.get("type") or etcd.get("deployment_type")):
+                facts.etcd_types[chosen.text] = chosen.source
             return True
     if kind in DEPLOYERS:
         is_telling = bool(re.search("kube-vip(?!-cloud)", document.text))

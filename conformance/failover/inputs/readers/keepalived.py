@@ -19,6 +19,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     MALFORMED,
     TRACK_SCRIPT,
     Facts,
+    HealthRequest,
     IgnoredScript,
     Machine,
     Provider,
@@ -26,7 +27,7 @@ from kubeproof.conformance.failover.inputs.readers.facts import (
     Value,
     strip_sources,
 )
-from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_variable
+from kubeproof.conformance.failover.inputs.readers.texts import LOOP, Text, has_variable, reject
 from kubeproof.conformance.failover.inputs.records import Setting, Source
 from kubeproof.conformance.run.names import is_misspelling
 
@@ -34,9 +35,13 @@ SIGN = re.compile(r"^[ \t]*(vrrp_instance|virtual_server)[ \t]+[^\s=:]", re.MULT
 TOKEN = re.compile(r""""[^"]*"|'[^']*'|[#!].*|[{}]|[^\s{}#]+""")
 MANUAL = Source("keepalived.conf(5)", default_of="keepalived")
 OWNER_PRIORITY = 255
+DEPTH_MAX = 100
 API_NAME = re.compile(r"api|kube|k8s|k3s|6443", re.IGNORECASE)
 BALANCER = re.compile(r"haproxy|nginx|envoy", re.IGNORECASE)
 HEALTH = re.compile(r"/(readyz|healthz|livez)(?![\w/])")
+REFUSAL = re.compile(r"\b40[13]\b")
+CREDENTIALS = re.compile(r"\s(--cert|--certificate|-[a-zA-Z]*E|--oauth2-bearer)[\s=]|(?i:authorization:)|\bkubectl\s|http://")
+"""With these, a script needs no anonymous access. An API server has only HTTPS, so plain HTTP goes to a proxy."""
 
 
 @dataclass
@@ -78,7 +83,7 @@ def read_all(facts: Facts, texts: Sequence[Text], scripts: Mapping[str, Text]) -
             facts.add_gap(MALFORMED, f"the line at {block.source}, which is no keyword that keepalived has there")
         servers = [server for server in root.find_all("virtual_server") if _serves_api(server)]
         has_loop = any(map(LOOP.search, text.list_statements().values()))
-        facts.balancers += [_read_virtual_server(facts, server, has_loop) for server in servers]
+        facts.balancers += [_read_virtual_server(facts, root, server, has_loop) for server in servers]
         own = _choose_instances(facts, root)
         instances += [(root, instance) for instance in own]
         if not servers and not own:
@@ -123,6 +128,8 @@ def _parse(facts: Facts, text: Text) -> _Block:
                 break
             if token == "{":
                 stack += stack[-1].children[-1:]
+                if len(stack) > DEPTH_MAX:
+                    raise reject(text.locate(number), f"expected blocks that are nested at most {DEPTH_MAX} levels deep")
                 current = None
             elif token == "}":
                 if len(stack) == 1:
@@ -296,8 +303,14 @@ def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provide
         router.check_repair = "give curl in keepalived's script the option --fail, since it otherwise succeeds on any response"
         if path[0] != "/readyz":
             router.check_repair += ", and let it request /readyz"
+    request = None
+    if health:
+        code = re.sub(r"(?m)^[ \t]*#.*", "", command)
+        request = HealthRequest(health[0], script.source, bool(CREDENTIALS.search(code)), True, bool(REFUSAL.search(code)))
+        if request.accepts_refusal:
+            router.check_repair = "let keepalived's script accept only the status 200 of /readyz"
     router.keys["check"] = {
-        "path": Value(health[0] if health else "tcp", script.source),
+        **_note_request(facts, request, script.source),
         "every": every,
         "timeout": timeout,
         "failures": failures,
@@ -311,7 +324,7 @@ def _serves_api(server: _Block) -> bool:
     return any(block.words[-1] == "6443" or has_variable(block.words[-1]) for block in (server, *server.find_all("real_server")))
 
 
-def _read_virtual_server(facts: Facts, server: _Block, has_loop: bool) -> Provider:
+def _read_virtual_server(facts: Facts, root: _Block, server: _Block, has_loop: bool) -> Provider:
     provider = Provider(server.source, {"kind": Value("balancer", server.source)}, server.words[1:2])
     reals = [real for real in server.find_all("real_server") if real.argument]
     if not has_loop:
@@ -330,7 +343,8 @@ def _read_virtual_server(facts: Facts, server: _Block, has_loop: bool) -> Provid
         for real, own in zip(reals, checks, strict=True)
         for check in own
     ]
-    first, *others = (_read_check(facts, check) for check in inherited)
+    has_certificate = any(block.get("certificate") for block in root.find_all("SSL"))
+    first, *others = (_read_check(facts, check, has_certificate=has_certificate) for check in inherited)
     has_script = any(real.find_all("MISC_CHECK") for real in reals)
     if has_script or any(strip_sources(other) != strip_sources(first) for other in others):
         facts.add_gap("keepalived", f"the checks of {server.source}, which are scripts or differ")
@@ -338,15 +352,28 @@ def _read_virtual_server(facts: Facts, server: _Block, has_loop: bool) -> Provid
     return provider
 
 
-def _read_check(facts: Facts, check: _Block) -> Tree:
-    health = HEALTH.search(" ".join(line.argument for line in check.list_entries("url")))
+def _note_request(facts: Facts, request: HealthRequest | None, source: Source) -> Tree:
+    """Return the keys of `check` for a request. One that passes with a refusal notices no more than a check of the port."""
+    if request is None:
+        return {"path": Value("tcp", source)}
+    facts.health_requests.append(request)
+    keys = {"path": Value("tcp" if request.accepts_refusal else request.path, source)}
+    return keys | {"credentials": Value(True, source)} if request.has_credentials else keys
+
+
+def _read_check(facts: Facts, check: _Block, *, has_certificate: bool) -> Tree:
+    url = " ".join(line.argument for line in check.list_entries("url"))
+    request = None
+    if health := HEALTH.search(url):
+        accepts_refusal = bool(REFUSAL.search(url))
+        request = HealthRequest(health[0], check.source, has_certificate, not accepts_refusal or "200" in url, accepts_refusal)
     retries = facts.read_number("retry", check.get("retry", "nb_get_retry"), Value(1, MANUAL))
     pauses = (
         check.read_number(facts, "delay_loop", 60, least=0.1),
         check.read_number(facts, "delay_before_retry", 3 if check.words[0] in ("HTTP_GET", "SSL_GET") else 1),
     )
     return {
-        "path": Value(health[0] if health else "tcp", check.source),
+        **_note_request(facts, request, check.source),
         "every": max(pauses, key=lambda pause: pause.content),
         "timeout": check.read_number(facts, "connect_timeout", 5),
         "failures": Value(retries.content + 1, retries.source),

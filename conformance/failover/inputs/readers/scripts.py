@@ -124,6 +124,8 @@ def read_installations(facts: Facts, texts: Sequence[Text]) -> None:
         if tool == "k3s" and not any(STARTS_ETCD.search(text.content) for text in texts):
             problem = f"the datastore of k3s at {source}, which is SQLite without --cluster-init (write `etcd`)"
             facts.add_gap(ETCD, problem, source)
+        else:
+            facts.has_local_etcd = True
 
 
 @lru_cache(maxsize=1)
@@ -203,7 +205,9 @@ class Script:
         if "--config" in self._words:
             if not any("kubeadm.k8s.io/" in text.content for text in self._read):
                 yield Suspicion(self._locate(command), "gives kubeadm a configuration that is in no file that was read")
-        elif not addresses and (facts.balancers or facts.routers or facts.elected):
+        elif addresses:
+            facts.has_local_etcd = True  # Only a configuration can give kubeadm an external etcd.
+        elif facts.balancers or facts.routers or facts.elected:
             yield Suspicion(self._locate(command), "runs `kubeadm init` without --control-plane-endpoint")
 
     def _read_talosctl(self, facts: Facts) -> Iterator[Suspicion]:

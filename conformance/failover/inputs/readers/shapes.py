@@ -54,6 +54,7 @@ POD_SPEC: Shape = {
                 "exec": {"command": [SCALAR]},
                 "failureThreshold": SCALAR,
                 "periodSeconds": SCALAR,
+                "timeoutSeconds": SCALAR,
             },
         }
     ],

@@ -7,7 +7,14 @@ import re
 from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.flags import LIVENESS
-from kubeproof.conformance.failover.inputs.readers import kubeadm, registration, shapes, talos_kinds, talos_replacements
+from kubeproof.conformance.failover.inputs.readers import (
+    authentication,
+    kubeadm,
+    registration,
+    shapes,
+    talos_kinds,
+    talos_replacements,
+)
 from kubeproof.conformance.failover.inputs.readers.addresses import parse_host
 from kubeproof.conformance.failover.inputs.readers.facts import (
     ENCRYPTED,
@@ -129,7 +136,7 @@ def read(facts: Facts, document: Field) -> bool:
     elif kind == "EnvironmentConfig":
         shapes.check(facts, document, {"variables": ENTRIES})
         facts.add_flags(KUBELET, convert_variables(KUBELET, document.get("variables").read_entries()))
-    elif not talos_kinds.note_unread(facts, document):
+    elif not (authentication.read(facts, document) or talos_kinds.note_unread(facts, document)):
         return False
     for part in document.walk():
         path = ".".join(map(str, part.keys))

@@ -22,7 +22,7 @@ IRRELEVANT = {
     r"|DHCPv[46]|BlackholeRoute|RoutingRule|Network(Rule|DefaultAction)|(HTTP|TCP)Probe|KubeSpan(Endpoints)?"
     r"|Kube(Network|FlannelCNI|Proxy|CoreDNS)",
     "names and addresses, since an endpoint that no file resolves is a gap already": r"Hostname|Resolver|StaticHost|BGPInstance",
-    "credentials and permissions": r"TrustedRoots|Kube(APIServerCA|AggregatorCA|ServiceAccount|Authentication|AdmissionControl"
+    "credentials and permissions": r"TrustedRoots|Kube(APIServerCA|AggregatorCA|ServiceAccount|AdmissionControl"
     r"|AuditPolicy|EtcdEncryption|CredentialProvider|TalosAPIAccess)",
 }
 """The kinds that cannot change a failover, without the suffix `Config`, by what they are about."""

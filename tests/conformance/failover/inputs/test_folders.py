@@ -20,7 +20,9 @@ from tests.conformance.failover.files import K3S, SECRET, ZONES
 SERVERS = [f"  server m{number} 192.0.2.{number}:6443 check\n" for number in (1, 2, 3)]
 HAPROXY = "listen api\n  bind *:8443\n" + "".join(SERVERS)
 KEEPALIVED = "vrrp_instance api {\n  virtual_ipaddress {\n    192.0.2.10\n  }\n}\n"
-BALANCER = {"lb/haproxy.cfg": HAPROXY, "lb/keepalived.conf": KEEPALIVED}
+ETCD_POD = "apiVersion: v1\nkind: Pod\nmetadata: {name: etcd, namespace: kube-system}\nspec: {containers: [{name: etcd}]}\n"
+BALANCER_ALONE = {"lb/haproxy.cfg": HAPROXY, "lb/keepalived.conf": KEEPALIVED}
+BALANCER = BALANCER_ALONE | {"lb/etcd.yaml": ETCD_POD}
 TALCONFIG = """\
 clusterName: lab
 endpoint: https://192.0.2.10:6443
@@ -81,7 +83,7 @@ UNRELATED = {
 def test_a_file_without_a_setting_is_counted_and_ignored(name):
     spec = read(BALANCER | {name: UNRELATED[name]})
     assert (list_gaps(spec), spec.plane.version.distribution) == ([], "kubeadm")
-    assert "ignored 1 file without any setting of a control plane, and has read 2 files in repo/lb" in spec.scope[0]
+    assert "ignored 1 file without any setting of a control plane, and has read 3 files in repo/lb" in spec.scope[0]
 
 
 def test_an_archive_and_a_dangling_link_are_ignored():
@@ -125,13 +127,13 @@ def test_an_archive_and_a_dangling_link_are_ignored():
     ],
 )
 def test_a_script_that_may_change_a_setting_is_a_gap_at_its_line(text):
-    [gap] = list_gaps(read(BALANCER | {"tools/tune": text}))
+    [gap] = list_gaps(read((BALANCER_ALONE if "--cluster-init" in text else BALANCER) | {"tools/tune": text}))
     assert "repo/tools/tune:2" in gap
     assert SECRET not in gap
 
 
 def test_a_script_that_edits_a_file_that_was_read_is_a_gap():
-    texts = {"api.cfg": HAPROXY, "first.conf": KEEPALIVED, "tune.sh": "sed -i s/a/b/ notes.txt"}
+    texts = {"api.cfg": HAPROXY, "first.conf": KEEPALIVED, "etcd.yaml": ETCD_POD, "tune.sh": "sed -i s/a/b/ notes.txt"}
     assert list_gaps(read(texts)) == []
     assert "tune.sh" in read({"tune.sh": "sed -i s/a/b/ ./api.cfg"}).ignorable
 
@@ -143,7 +145,7 @@ def test_a_file_that_overrides_the_default_of_a_variable_is_a_gap(line, is_gap):
 
 
 def test_a_script_tells_the_endpoint_and_the_distribution():
-    assert list_gaps(read(BALANCER | {"a.sh": "kubeadm init \\\n --control-plane-endpoint 192.0.2.10:8443"})) == []
+    assert list_gaps(read(BALANCER_ALONE | {"a.sh": "kubeadm init \\\n --control-plane-endpoint 192.0.2.10:8443"})) == []
     spec = read({"a.sh": "curl https://get.k3s.io | sh -s - server --cluster-init"})
     assert (list_gaps(spec), spec.plane.version.distribution) == ([], "k3s")
 
@@ -160,11 +162,12 @@ def test_a_damaged_file_of_the_control_plane_is_not_ignored(text):
     "texts",
     [
         {"lb/haproxy.cfg": HAPROXY},
+        BALANCER_ALONE,
         BALANCER | {"lb/haproxy.cfg": HAPROXY.replace(SERVERS[0], "")},
         BALANCER | {"lb/haproxy.cfg": HAPROXY.replace("api", "masters").replace("6443", "6379")},
         BALANCER | {"kubeadm.yaml": "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration"},
     ],
-    ids=["one balancer", "two servers", "a guessed backend", "kubeadm without an endpoint"],
+    ids=["no file about etcd", "one balancer", "two servers", "a guessed backend", "kubeadm without an endpoint"],
 )
 def test_the_servers_of_a_balancer_are_a_gap_if_it_matters_what_they_run(texts):
     assert "zones" in read(texts).ignorable

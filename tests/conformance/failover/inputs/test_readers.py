@@ -458,7 +458,7 @@ def test_an_unrelated_object_is_only_named():
 
 @pytest.mark.parametrize("name", files.ALL)
 def test_a_file_alone_is_recognised_and_described(name):
-    assert bool(read(files.ALL[name]).unmodelled) == (name not in ("cluster-api", "both"))
+    assert bool(read(files.ALL[name]).unmodelled) == (name != "cluster-api")
     assert wrong_files.recognise("a", Limits()) is wrong_files.PLANE_PART
 
 
