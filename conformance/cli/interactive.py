@@ -57,7 +57,8 @@ def serve_scenario(scenario: Scenario, origin: Origin | None = None) -> int:
     """Serve the page for a scenario."""
     from kubeproof.conformance.interactive.stepper import Stepper
 
-    return _serve(Stepper(scenario), None, sys.stdout, origin)
+    names, budgets = origin.read_own_names() if origin else ({}, [])
+    return _serve(Stepper(scenario, names=names), None, sys.stdout, origin, budgets)
 
 
 def serve_model(model: str, settings: Sequence[str]) -> int:
@@ -70,15 +71,14 @@ def serve_model(model: str, settings: Sequence[str]) -> int:
         return _serve(Stepper(own.make_scenario(settings=settings)), None, output)
 
 
-def _serve(stepper: Stepper, path: str | None, output: TextIO, origin: Origin | None = None) -> int:
+def _serve(stepper: Stepper, path: str | None, output: TextIO, origin: Origin | None = None, budgets: Sequence[str] = ()) -> int:
     """Serve until interrupted. Without a `path`, the page opens with the documented hazards, or else in the initial state."""
     from kubeproof.conformance.commands.explore.stepping import answer_hazard
     from kubeproof.conformance.interactive.page.server import PageServer
     from kubeproof.conformance.interactive.page.site import Place, Site
     from kubeproof.conformance.run.interruption import interrupt_on_signals
 
-    names = origin.read_names() if origin else {}
-    site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin), names)
+    site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin), budgets)
     site.show(Place())  # A mistake in the model is reported here, like by any other command.
     with suppress(KeyboardInterrupt), interrupt_on_signals(), PageServer(site) as server:
         url = server.url

@@ -33,9 +33,10 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path, omit_unproven
 from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
-from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
+from kubeproof.conformance.systems.kubernetes.harm.wording import WholeWorkload, list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition, explain_missed_states
+from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
@@ -46,10 +47,14 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, UnboundedCluster, happens_by_itself
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
 from kubeproof.impl.client.requests import STATEFUL_SETS
+from kubeproof.impl.controllers.pods import is_active
 
 STATES_KEPT = 1024
+REPAIRED_OUTAGE = "The control plane accepted no write until an administrator repaired it. The picture is from after the repair."
+_PARTS = {"deployments": "one of its ReplicaSets", "daemonsets": "one node", "cronjobs": "one of its Jobs"}
+"""What the surplus pods of a workload are counted for, unless that is all of it."""
 _ACTORS = ("controller-manager", "scheduler", "network", "apiserver", "etcd", MACHINES, "kubelet", "clock", "user", ADMINISTRATOR)
 """How the names of actors start, in the order in which they are listed."""
 
@@ -67,6 +72,11 @@ class FailoverPresenter(Presenter):
     def _list_moves(self, state: State) -> list[Move]:
         return [replace(move, after=after) for move, after in self._cluster.generate_within_bounds(state)]
 
+    def reword(self, goal: Goal, step: EnabledStep) -> Goal:
+        """Except during maintenance, one step has an outage and its repair, so the picture after it is of a working cluster."""
+        is_repaired = goal.id == OUTAGE and not _get_move(step).after.past.roster
+        return replace(goal, sentence=REPAIRED_OUTAGE) if is_repaired else goal
+
     def explain(self, goal: Goal, steps: Sequence[EnabledStep]) -> Goal:
         path = [*map(_get_move, steps)]
         if goal.id not in HAZARDS or path[-1].after.past.roster:  # During maintenance, the administrator decides the end.
@@ -74,7 +84,8 @@ class FailoverPresenter(Presenter):
         hazard = next(each for each in (*self._model.observable, *self._model.always) if each.id == goal.id)
         answer = answer_path(hazard, path, self._cluster.bounded.settings, self._aftermath)
         omit_unproven(answer, self._cluster.bounded.settings, self._unbounded.scenario.bugs)
-        return replace(goal, when=state_causes(answer.causes), harm=state_harm(answer), grounds=tuple(list_grounds(answer)))
+        harm = state_harm(answer, _count_whole_workload(self._cluster.bounded.settings.workload, path[-1].after))
+        return replace(goal, when=state_causes(answer.causes), harm=harm, grounds=tuple(list_grounds(answer)))
 
     def start(self) -> TrackedState:
         state = plain.make_initial_state(self._model)
@@ -146,6 +157,15 @@ class FailoverPresenter(Presenter):
         first = replace(_get_state(tracked.state), left=Left(**budgets))
         bounds: dict[str, int | str] = {KINDS: self._cluster.bounded.fault, **budgets}
         return Space(self._model, first, expand, lambda state: GlobalState((state,), (), tracked.state.budgets), bounds)
+
+
+def _count_whole_workload(workload: Workload, state: State) -> WholeWorkload | None:
+    """Return the numbers of the picture, if a surplus is counted for only a part of the workload."""
+    part = _PARTS.get(workload.resource.plural)
+    if part is None:
+        return None
+    pods = sum(is_active(pod.value) for pod in select_collection(state.items, "pods"))
+    return WholeWorkload(pods, workload.find_object(state.items).value["spec"].get("replicas"), part)
 
 
 def _find_display_name(expression: str, workload: Workload) -> str | None:

@@ -66,6 +66,10 @@ class Presenter:
         budgets = {name: left for name, left in limits.items() if left is not None}
         return TrackedState(plain.make_initial_state(self._model), budgets)
 
+    def reword(self, goal: Goal, step: EnabledStep) -> Goal:  # noqa: ARG002
+        """Return a reached goal with a sentence that fits the state after the last step."""
+        return goal
+
     def explain(self, goal: Goal, steps: Sequence[EnabledStep]) -> Goal:  # noqa: ARG002
         """Return a goal that these steps have reached, with what the model knows of its causes and its end."""
         return goal

@@ -20,7 +20,7 @@ def open_run(path: str, own: OwnModel | None = None, node: str | None = None, *,
         raise InvalidInput(path, 1, "expected a counterexample of `kubeproof explore`, or a path that was saved by hand")
     try:
         scenario, numbers = recorded.read_header(run.header, node, own)
-        stepper = Stepper(scenario, is_exact=True, first_number=first_number)
+        stepper = Stepper(scenario, is_exact=True, first_number=first_number, names=recorded.read_names(run.header))
         unbounded = stepper.unbounded
         model = unbounded.model if isinstance(numbers, str) else unbounded.bounded
         way = stepper.open(numbers).list_way() if isinstance(numbers, str) else recorded.take(model, numbers, Limits())

@@ -50,10 +50,14 @@ class Stepper:
     """A scenario in which one can step. It memoizes, and so must not be used by two threads at once. Raises InvalidInput.
 
     A failover without a `workload` gets the default one, since the other model of it has no picture. With `is_exact`, the
-    scenario is taken as it is, as a Run needs it. A failover numbers its nodes and processes from `first_number`.
+    scenario is taken as it is, as a Run needs it. A failover numbers its nodes and processes from `first_number`. `names` has
+    the user's own name for each one that the model has invented, which the page shows and a saved path keeps.
     """
 
-    def __init__(self, scenario: Scenario, *, is_exact: bool = False, first_number: int = 1) -> None:
+    def __init__(
+        self, scenario: Scenario, *, is_exact: bool = False, first_number: int = 1, names: Mapping[str, str] = {}
+    ) -> None:
+        self.names = names
         self.unbounded = UnboundedModel(scenario if is_exact else _choose_workload(scenario))
         self.scenario = self.unbounded.scenario
         cluster = self.unbounded.cluster
@@ -163,6 +167,7 @@ class Position:
         if not goals or self._last is None:
             return goals
         before, step = self._last
+        goals = [self.stepper.presenter.reword(goal, step) for goal in goals]
         detail = self.stepper.presenter.narrate(before.tracked, step).conflict
         return [*goals[:-1], structs.replace(goals[-1], detail=detail)]
 
@@ -351,8 +356,9 @@ class Position:
             raise InvalidInput("goal", None, shortened(f"expected a hazard or a violation at the end of the path, got {goal!r}"))
         unbounded = self.stepper.unbounded
         scenario = structs.replace(unbounded.scenario, forbid=[goal] if goal else violated[-1:])
+        source = "kubeproof explore --interactive"
         recorded.write(
-            file, "kubeproof explore --interactive", scenario, unbounded.model, self.list_way(), numbers=self._address.path
+            file, source, scenario, unbounded.model, self.list_way(), numbers=self._address.path, names=self.stepper.names
         )
 
     def save(self, path: str | os.PathLike[str], goal: str | None = None) -> None:

@@ -27,7 +27,8 @@ def lay_out_branch(history: History) -> Mapping[str, object] | None:
         return None
 
     def count_seconds(time_ms: float) -> float:
-        return (min(time_ms, max(times)) - min(times)) / 1000
+        """Count from the start of the cluster, as the Run and the messages of findings do."""
+        return min(time_ms, max(times)) / 1000
 
     lanes = defaultdict[tuple[str, str], dict[str, list[Item]]](lambda: {"bands": [], "marks": []})
     sentences = []

@@ -104,7 +104,7 @@ def draw_run(
         # A replay does not compare the requests and objects of a failover, which a saved Run may lack.
         needs_model = system == "raft" or (system == "failover" and not is_fresh)
         if steps := _restore_steps(path, history) if needs_model else history:
-            return _draw_steps(path, steps, evidence, names)
+            return _draw_steps(path, steps, evidence, names or _read_own_names(history))
     if system == "raft":
         from kubeproof.conformance.report.raft import annotate_events
 
@@ -137,6 +137,12 @@ def _restore_steps(path: str, history: History) -> History | None:
         annotate_steps(events, *restored)
         header = structs.replace(header, system=RAFT_STEPS)
     return build_history(header, enumerate(events, 2), None, whole=True) if events else None
+
+
+def _read_own_names(history: History) -> Mapping[str, str]:
+    from kubeproof.conformance.scenarios.recorded import read_names
+
+    return read_names(history.header)
 
 
 def _draw_steps(path: str, history: History, evidence: Sequence[Evidence], names: Mapping[str, str]) -> Picture:

@@ -33,7 +33,7 @@ STEPS_MAX = 1000
 """The greatest length of a path. A bound that is raised to this is therefore never reached."""
 _NUMBER = re.compile(r"(s?)(0|[1-9][0-9]{0,5})")
 PREVENTS_OUTAGE = (
-    "with 2n + 1 members, etcd survives the loss of n machines; no size helps if a majority fails for a common cause"
+    "2n + 1 members, with which etcd survives the loss of n machines; no size helps if a majority fails for a common cause"
 )
 """A search words this for its own kinds and number of faults. By hand, any of them can have caused an outage."""
 

@@ -51,11 +51,14 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
     account = Account(gaps=[*result.gaps])
     details.evidence = replayed.evidence
     details.sentences = replayed.sentences
-    if violation := replayed.reproduced:
-        account.findings.append(Finding(violation.property, violation.message))
+    if replayed.reproduced:
+        found = [replayed.reproduced, *(replayed.also_reproduced or ())]
+        account.findings += [Finding(each.property, each.message) for each in found]
         details.citation = Citation.STEPS
-        details.violations = [structs.replace(violation, evidence=replayed.evidence or [], advice=violation.advice or ADVICE)]
-    elif result.verdict is Verdict.HOLDS:  # It was saved by hand, and each of its states keeps the invariants.
+        details.violations = [
+            structs.replace(each, evidence=replayed.evidence or [], advice=each.advice or ADVICE) for each in found
+        ]
+    elif result.verdict is Verdict.HOLDS:  # It was saved by hand, and none of its states has a violation or a hazard.
         account.checked.append(REPLAY)
     return decide(account).make_result(path, "check", details, seconds=result.seconds)
 

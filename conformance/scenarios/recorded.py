@@ -21,6 +21,7 @@ from kubeproof.conformance.explore.system import Action, Message, Model, Narrate
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
@@ -47,6 +48,7 @@ NUMBER_MAX = 1 << 16
 
 Way = Sequence[tuple[Action, GlobalState]]
 """A path from the initial state: actions, each with the state that it leads to."""
+Names = dict[Annotated[str, msgspec.Meta(min_length=1)], str]
 
 
 class Options(msgspec.Struct, forbid_unknown_fields=True):
@@ -70,6 +72,8 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     plane: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     revision: Revision | msgspec.UnsetType = msgspec.UNSET
     """That of the model of failover. A Run without one is of the first."""
+    names: Names | msgspec.UnsetType = msgspec.UNSET
+    """For a path by hand, the user's own name for each one that the model has invented."""
 
 
 def write(
@@ -80,6 +84,7 @@ def write(
     way: Way,
     refines: Sequence[str] = (),
     numbers: str | None = None,
+    names: Mapping[str, str] = {},
 ) -> None:
     """Write the Run: the system's own events if the model has them, else one event per step. A path by hand has its `numbers`."""
     path = _number_successors(model, way) if numbers is None else numbers
@@ -91,10 +96,11 @@ def write(
     options.given = scenario.given or msgspec.UNSET
     options.plane = scenario.plane or msgspec.UNSET
     options.invariants = scenario.invariants or msgspec.UNSET
+    options.names = {**names} or msgspec.UNSET
     if scenario.system == "failover":
         options.revision = scenario.revision or LATEST_REVISION
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
-    write_run(file, header, _make_events(model, way))
+    write_run(file, header, _make_events(model, way, names))
 
 
 def read_header(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int] | str]:
@@ -112,7 +118,7 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         return msgspec.structs.replace(scenario, forbid=options.forbid or [], refines=refines), options.way
     if is_own(header.system):
         raise InvalidInput("system", None, f"expected --model with the user's file, as this is a Run of {header.system}")
-    if node is None:
+    if not node:
         with locate_errors("options", {}):
             require_no_program(options.node)
     scenario = Scenario(
@@ -133,6 +139,14 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         revision=options.revision or (FIRST_REVISION if header.system == "failover" else None),
     )
     return validate_scenario("options", scenario), options.way
+
+
+def read_names(header: Header) -> Mapping[str, str]:
+    """Return the user's own names in a path by hand. Invalid ones are for `read_header` to report."""
+    try:
+        return msgspec.convert(header.options.get("names", {}), Names)
+    except msgspec.ValidationError:
+        return {}
 
 
 def restore(scenario: Scenario, numbers: Sequence[int] | str, limits: Limits) -> tuple[Model, Way]:
@@ -169,18 +183,19 @@ def _number_successors(model: Model, way: Way) -> list[int]:
     ]
 
 
-def _make_events(model: Model, way: Way) -> Sequence[msgspec.Struct]:
+def _make_events(model: Model, way: Way, names: Mapping[str, str]) -> Sequence[msgspec.Struct]:
     if model.record is not None:
         return model.record([action for action, _ in way])
-    return list_step_events(model, way)
+    return list_step_events(model, way, names)
 
 
-def list_step_events(model: Model, way: Way) -> list[Event]:
+def list_step_events(model: Model, way: Way, names: Mapping[str, str] = {}) -> list[Event]:
     """Return one event for each step, with the states and messages in words."""
     events = [_make_event(model, action, state) for action, state in way]
+    rename = Renaming(names).rename
     for event, step in zip(events, narrate_path(model, way), strict=False):
         event.actor = step.actor
-        event.args = {**(event.args or {}), SENTENCE: step.sentence, **(step.args or {})}
+        event.args = {**(event.args or {}), SENTENCE: rename(step.sentence), **(step.args or {})}
     return events
 
 

@@ -3,7 +3,7 @@
 The header of such a Run contains everything that it depends on: the seed and the options, or the scenario and the path. The
 simulator or the model writes its events to a `Comparison` instead of a file, and the first difference ends the replay. A
 counterexample must also still violate a property, but its wording may have changed (reproduced.py). A path that was
-saved by hand need not violate one, unless it did when it was saved.
+saved by hand need not violate one, unless it did when it was saved, and its result has each hazard on the way.
 
 A recording of live clients and servers cannot be repeated. Its requests are replayed on the model, as `kubeproof check` does.
 """
@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -20,6 +20,7 @@ from itertools import tee
 from typing import NamedTuple
 
 import msgspec
+from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, SWEEP, load_simulation
 from kubeproof.conformance.check import check_file
@@ -27,6 +28,7 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.manifests import incidents
 from kubeproof.conformance.manifests.incidents import formats as manifests
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
@@ -35,6 +37,7 @@ from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
 from kubeproof.conformance.run.story import number_steps
@@ -49,6 +52,18 @@ REPLAY = "replay"
 RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes", "elector")
 ONLY_CHECKED = "a recording of live clients cannot be repeated, so it was checked as by `kubeproof check`"
 NO_MAPPING = "the saved steps were repeated, but only `kubeproof explore --refines` checks the steps against a custom mapping"
+CUSTOM_NODE = Demand(
+    DemandKind.VALUE,
+    "--node",
+    "--node has taken no step, since no file is a counterexample of an implementation of Raft",
+    "omit it, or name a file that `kubeproof explore --node` has saved",
+)
+CUSTOM_MODEL = Demand(
+    DemandKind.FILE,
+    "--model",
+    "--model has taken no step, since no file is a counterexample of a custom model or specification",
+    "omit it, or name a file that `kubeproof explore` or `kubeproof prove` has saved for it",
+)
 
 
 def replay(path: str, limits: Limits, node: str | None = None, model: str | None = None) -> Result:
@@ -68,11 +83,14 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
             from kubeproof.conformance.proofs.replay import replay_specification  # Z3 is slow to import.
 
             details |= replay_specification(path, run, model, limits)
+            account.used.add(CUSTOM_MODEL)
         elif run.header.system == incidents.SYSTEM:
             details |= manifests.replay_manifests(path, run, limits)
         else:
             with nullcontext() if model is None else import_model(model) as own:
-                _compare(path, run, _choose_replayer(path, run.header, limits, node, own), details)
+                replayer = _choose_replayer(path, run.header, limits, node, own)
+                account.used.update(replayer.used)
+                _compare(path, run, replayer, details)
         if _is_of_kubernetes(run.header):
             details.release = Release.parse(run.header.options.get("release") or MIXED).label
         account.checked.append(REPLAY)
@@ -130,14 +148,16 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     comparison = Comparison(run)
     details.steps = maker.steps
     details.evidence = [Evidence(path, None, sentence) for sentence in number_steps(maker.sentences)]
-    details.sentences = [*maker.sentences] or msgspec.UNSET
+    details.sentences = [*maker.sentences] or UNSET
     try:
-        finding = maker.make(comparison)
+        findings = maker.make(comparison)
         comparison.end()
     finally:
         details.events = comparison.events
-    if finding:
-        details.reproduced = PropertyViolation(finding.property, finding.message, [], advice=finding.advice or msgspec.UNSET)
+    if findings:
+        first, *others = (PropertyViolation(each.property, each.message, [], advice=each.advice or UNSET) for each in findings)
+        details.reproduced = first
+        details.also_reproduced = others or UNSET
 
 
 # ---- comparison
@@ -188,11 +208,12 @@ class Comparison:
 
 
 class Replayer(NamedTuple):
-    """Writes the Run again. It returns the violation, if there is one. A counterexample also has its steps."""
+    """Writes the Run again. It returns the violations, the main one first. A counterexample also has its steps."""
 
-    make: Callable[[Comparison], AnyFinding | None]
+    make: Callable[[Comparison], Sequence[AnyFinding]]
     steps: int | None = None
     sentences: Sequence[str] = ()
+    used: Collection[Demand] = ()
 
 
 def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
@@ -213,7 +234,7 @@ def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None
     )
 
 
-def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits, comparison: Comparison) -> AnyFinding | None:
+def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits, comparison: Comparison) -> list[AnyFinding]:
     """Simulate again, and return the violation. A run that a limit has stopped lacks the last events, which is no difference."""
     outcome = simulated(limits, comparison)
     if isinstance(outcome, Outcome) and outcome.verdict is Verdict.UNKNOWN:
@@ -222,8 +243,8 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
         except ReplayMismatch:
             raise LimitReached(outcome.message, limit=None) from None
     if isinstance(outcome, Outcome | Result) and outcome.verdict is Verdict.VIOLATED and outcome.property:
-        return Finding(outcome.property, outcome.message)
-    return None
+        return [Finding(outcome.property, outcome.message)]
+    return []
 
 
 def _make_branch_replayer(header: Header, limits: Limits) -> Replayer:
@@ -231,9 +252,9 @@ def _make_branch_replayer(header: Header, limits: Limits) -> Replayer:
 
     write, sentences = restore_branch(header, limits)
 
-    def make(comparison: Comparison) -> AnyFinding:
+    def make(comparison: Comparison) -> list[AnyFinding]:
         comparison.have_descriptions = True
-        return write(comparison)
+        return [write(comparison)]
 
     return Replayer(make, len(sentences), sentences)
 
@@ -243,19 +264,21 @@ def _make_counterexample_replayer(header: Header, limits: Limits, node: str | No
     model, way = recorded.restore(scenario, numbers, limits)
     is_by_hand = isinstance(numbers, str)
 
-    def make(comparison: Comparison) -> AnyFinding | None:
+    def make(comparison: Comparison) -> list[AnyFinding]:
         last = compare_path(comparison, scenario, model, way)
         if _has_custom_mapping(header):
-            return None
+            return []
         if is_by_hand:
-            finding = reproduced.find_violation_on_path(model, way, scenario.forbid)
+            findings = reproduced.list_findings_on_path(model, way, scenario.forbid)
         else:
-            finding = reproduced.find_violation(model, way, scenario.refines, limits)
-        if finding is None and (scenario.forbid or not is_by_hand):
+            findings = [*filter(None, [reproduced.find_violation(model, way, scenario.refines, limits)])]
+        if not findings and (scenario.forbid or not is_by_hand):
             raise ReplayMismatch(last, "property", "a violation after this step", "none")
-        return finding
+        return findings
 
-    return Replayer(make, len(way), recorded.describe_steps(model, way, marks_loop=not is_by_hand))
+    sentences = Renaming(recorded.read_names(header)).rename(recorded.describe_steps(model, way, marks_loop=not is_by_hand))
+    used = {CUSTOM_MODEL} if own else {CUSTOM_NODE} if node else set()
+    return Replayer(make, len(way), sentences, used)
 
 
 def compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:

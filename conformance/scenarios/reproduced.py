@@ -78,21 +78,33 @@ def find_violation(model: Model, way: Way, refines: Sequence[str], limits: Limit
     return None
 
 
-def find_violation_on_path(model: Model, way: Way, expected: Sequence[str]) -> AnyFinding | None:
-    """Return what a path by hand violates: one of the `expected` properties at its end, or without any, the first invariant."""
+def list_findings_on_path(model: Model, way: Way, expected: Sequence[str]) -> list[AnyFinding]:
+    """Return the violations and hazards of a path by hand, each at the first step that has it, even if it heals afterwards.
+
+    The `expected` ones come first, and then the violations. There is none unless an expected one is at the path's end.
+    """
     states = [plain.make_initial_state(model), *(state for _, state in way)]
-    if expected:
-        model = replace(model, always=tuple([invariant for invariant in model.always if invariant.id in expected]))
-    for steps in [len(way)] if expected else range(len(states)):
-        if violated := plain.find_violated_invariant(model, states[steps]):
-            return _make_finding(model, way[:steps], violated.id, violated.sentence)
-    return None
+
+    def is_present(wanted: Property, state: GlobalState) -> bool:
+        return plain.find_violated_invariant(replace(model, always=(wanted,)), state) is not None
+
+    if expected and not any(is_present(wanted, states[-1]) for wanted in model.always if wanted.id in expected):
+        return []
+    found: dict[str, AnyFinding] = {}
+    hazards = {hazard.id for hazard in model.observable}
+    for steps, state in enumerate(states):
+        for wanted in (*model.always, *model.observable):
+            if wanted.id not in found and is_present(wanted, state):
+                found[wanted.id] = _make_finding(model, way[:steps], wanted.id, wanted.sentence)
+    return sorted(found.values(), key=lambda finding: (finding.property not in expected, finding.property in hazards))
 
 
 def _make_finding(model: Model, way: Way, id_: str, sentence: str) -> AnyFinding:
     steps = format_step_count(len(way))
-    if prevention := model.preventions.get(id_):  # Only a hazard has one.
-        return Finding(id_, f"{sentence} This happens after {steps}.", advice=f"it is prevented by {prevention}")
+    prevention = model.preventions.get(id_)
+    if prevention or any(hazard.id == id_ for hazard in model.observable):  # Only a hazard has a prevention.
+        advice = f"it is prevented by {prevention}" if prevention else ""
+        return Finding(id_, f"{sentence} This happens after {steps}.", advice=advice)
     return Finding(id_, f"{sentence} Violated after {steps}.")
 
 

@@ -119,9 +119,10 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
         cluster_release=choose_release(scenario.release).cluster_release,
     )
     decision = decide(account)
+    message = None
     if tally.violation and decision.violations:
-        path, sentences, summary = _save(name, scenarios[tally.violation.workload], tally.violation)
-        finding = tally.violation.finding
+        path, sentences, summary, finding = _save(name, scenarios[tally.violation.workload], tally.violation)
+        message = decision.explain().replace(tally.violation.finding.message, finding.message)
         details |= ExplorationDetails(
             counterexample=path,
             replay=_format_replay_command(path),
@@ -130,7 +131,7 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
             evidence=[Evidence(path, None, step) for step in number_steps(sentences)],
         )
     details.as_expected = decision.verdict is Verdict.HOLDS
-    result = decision.make_result(name, "exploration", details, seconds=time.perf_counter() - started)
+    result = decision.make_result(name, "exploration", details, message=message, seconds=time.perf_counter() - started)
     if tally.is_interrupted:
         raise Interrupted(result)
     return result
@@ -262,7 +263,7 @@ def _summarize_group(likeness: Likeness, group: Group) -> SweepOutcome:
 
 def _report_hazard(name: str, scenarios: Mapping[str, Scenario], id_: str, example: Example) -> ExploredHazard:
     assert example.finding.excuse is not None
-    path, sentences, summary = _save(f"{Path(name).stem}-{id_}", scenarios[example.workload], example)
+    path, sentences, summary, _ = _save(f"{Path(name).stem}-{id_}", scenarios[example.workload], example)
     return ExploredHazard(
         id_,
         example.finding.excuse.effect,
@@ -283,8 +284,8 @@ def _format_replay_command(path: str) -> str:
 # ---- Runs
 
 
-def _save(name: str, scenario: Scenario, example: Example) -> tuple[str, list[str], PathSummary]:
-    """Run a branch again to tell its story. Return the path of its Run, its steps, and those that matter."""
+def _save(name: str, scenario: Scenario, example: Example) -> tuple[str, list[str], PathSummary, AnyFinding]:
+    """Run a branch again to tell its story. Return the path of its Run, its steps, those that matter, and its finding."""
     plan = _make_plan(scenario)
     finding = example.finding
     hazard = finding.excuse.id if finding.excuse else None
@@ -299,7 +300,7 @@ def _save(name: str, scenario: Scenario, example: Example) -> tuple[str, list[st
         scenario.given,
         scenario.invariants,
     )
-    steps = _list_steps(tell_branch(Branch(plan), example.fault, Limits()), saved)[0]
+    steps, told = _list_steps(tell_branch(Branch(plan), example.fault, Limits()), saved)
     events = [*map(_make_event, steps)]
     header = Header(system=SWEEP, source=f"kubeproof explore {name}", options=msgspec.to_builtins(saved))
     path = Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{Path(name).stem}.ndjson"
@@ -307,7 +308,7 @@ def _save(name: str, scenario: Scenario, example: Example) -> tuple[str, list[st
         write_run(file, header, events)
     key_steps = [step.sentence for step in (*select_key_steps(steps[:-1], KEY_STEPS), steps[-1])]
     summary = PathSummary([example.fault.kind] if example.fault else [], key_steps, "")
-    return str(path), _list_sentences(events), summary
+    return str(path), _list_sentences(events), summary, told or finding
 
 
 def _list_steps(story: Story, saved: SavedBranch) -> tuple[list[Step], AnyFinding | None]:

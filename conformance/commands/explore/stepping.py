@@ -40,9 +40,9 @@ class Origin(NamedTuple):
         files = self.inputs.files
         return bool(files) and all(os.path.isfile(path) or os.path.isdir(path) for path in files)
 
-    def read_names(self) -> dict[str, str]:
-        """Return the user's names of the nodes, the container and the image, which a scenario lacks. Raises InvalidInput."""
-        return load_names(self.name, self.settings, self.inputs, self.scenario) if self.is_repeatable else {}
+    def read_own_names(self) -> tuple[dict[str, str], list[str]]:
+        """Return the user's names of the nodes, the container and the image, and those of the budgets. Raises InvalidInput."""
+        return load_names(self.name, self.settings, self.inputs, self.scenario) if self.is_repeatable else ({}, [])
 
 
 def answer_hazard(origin: Origin | None, scenario: Scenario, id_: str) -> list[str]:

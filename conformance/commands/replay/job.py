@@ -8,6 +8,7 @@ from functools import partial
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.replay.options import ReplayOptions
+from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -17,18 +18,18 @@ def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
     options.require_valid()
     if options.real:
         return _make_real_jobs(options, execution)
-    from kubeproof.conformance.scenarios.replay import replay
+    from kubeproof.conformance.scenarios.replay import CUSTOM_MODEL, CUSTOM_NODE, replay
 
     def replay_run(path: str, limits: Limits) -> Result:
         return replay(path, limits, options.node, options.model)
 
-    return [Job(options.kind, path, replay_run, fingerprint=partial(_hash_run, options, path)) for path in options.files]
-
-
-def _hash_run(options: ReplayOptions, path: str) -> str | None:
-    if options.node or options.model:  # They may depend on any file.
-        return None
-    return hash_inputs(ReplayOptions([path]), [path])
+    jobs = [
+        Job(options.kind, path, replay_run, fingerprint=partial(hash_inputs, ReplayOptions([path]), [path]))
+        for path in options.files
+    ]
+    return share_demands(
+        jobs, [demand for demand, value in ((CUSTOM_NODE, options.node), (CUSTOM_MODEL, options.model)) if value]
+    )
 
 
 def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:

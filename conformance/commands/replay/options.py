@@ -21,6 +21,9 @@ class ReplayOptions(Options):
 
     def require_valid(self) -> None:
         """Raise InvalidInput for options that exclude each other."""
+        for flag, value in (("--node", self.node), ("--model", self.model)):
+            if value is not None and not value.strip():
+                raise reject_option(flag, f"{flag} is empty: give it a value, or omit it")
         if self.real and (self.node or self.model):
             raise reject_option("--real", "--real replays Runs of `failover --search`, which have no --node or --model")
         if self.read_lasting() is not None and not self.real:

@@ -66,7 +66,7 @@ class ReplayPresenter(Presenter[ReplayDetails]):
         if self.differs:
             yield self._describe_difference()
         elif self.heading is Heading.REPRODUCED and (found := self.reproduced):
-            yield self._describe_recurrence(found)
+            yield from map(self._describe_recurrence, [found, *(self.details.also_reproduced or ())])
         else:
             yield from super().list_problems()
 

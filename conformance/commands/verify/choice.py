@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import kubeproof
+from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.configuration import (
     FILE,
     HERE,
@@ -22,6 +23,7 @@ from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.verify.entries import list_entries
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
+from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import InvalidInput
 
 UNCONFIGURED = (
@@ -50,7 +52,7 @@ def choose_project(options: VerifyOptions, execution: Execution) -> tuple[Projec
     if options.quick:
         raise reject_option("--quick", "--quick shortens the checks of kubeproof itself: add --shipped, or omit it")
     if files and not (project and [*map(Path, files)] == [HERE] and _has_entries(project)):
-        return _select_manifests(project or Project(), files), execution
+        return _select_files(project or Project(), files), execution
     if project is not None:
         return project, execution
     if options.base and not options.no_shipped:
@@ -66,12 +68,17 @@ def _has_entries(project: Project) -> bool:
     return bool(project.manifests or any(list_entries(project)))
 
 
-def _select_manifests(project: Project, files: Sequence[str]) -> Project:
-    """Return a configuration that checks only these manifests. If it has entries for just them, their settings apply."""
+def _select_files(project: Project, files: Sequence[str]) -> Project:
+    """Return a configuration that checks only these manifests and Runs. Its entries for just these manifests apply."""
+    runs = [file for file in files if peek_header(file)]
+    manifests = [file for file in files if file not in runs]
 
     def names_them(entry: str | ManifestsOptions) -> bool:
         patterns = [entry] if isinstance(entry, str) else entry.files
-        return {*map(Path, expand_patterns(patterns, HERE))} == {*map(Path, files)}
+        return {*map(Path, expand_patterns(patterns, HERE))} == {*map(Path, manifests)}
 
     shared = {key: getattr(project, key) for key in SHARED_KEYS}
-    return Project(manifests=[*filter(names_them, project.manifests)] or [ManifestsOptions(files=[*files])], **shared)
+    if not manifests:
+        shared["invariants"] = {}  # They are about manifests, and none is named.
+    entries = [*filter(names_them, project.manifests)] or [ManifestsOptions(files=manifests)] if manifests else []
+    return Project(manifests=entries, check=[CheckOptions(files=runs)] if runs else [], **shared)

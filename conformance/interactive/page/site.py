@@ -7,7 +7,7 @@ and the back button need nothing here. A place can only choose among scenarios a
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from io import BytesIO
 from typing import NamedTuple
@@ -18,7 +18,7 @@ from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.renaming import Renaming
@@ -90,8 +90,8 @@ class Outcome(Struct, frozen=True):
 class Site:
     """Responds to the page of one scenario. Like the models, it must be used by one thread at a time.
 
-    `meanings` explains the settings that the manual describes. `answer_hazard` searches a whole scenario. `names` has
-    the user's own name for each one that the model has invented.
+    `meanings` explains the settings that the manual describes. `answer_hazard` searches a whole scenario. `budgets` names the
+    PodDisruptionBudgets that the workload has in the user's files.
     """
 
     def __init__(
@@ -99,9 +99,9 @@ class Site:
         stepper: Stepper,
         meanings: Mapping[str, str] = {},
         answer_hazard: AnswerHazard | None = None,
-        names: Mapping[str, str] = {},
+        budgets: Sequence[str] = (),
     ) -> None:
-        self._names = names
+        self._budgets = budgets
         self._answer_hazard = answer_hazard if stepper.scenario.system in ANSWERED else None
         self._meanings = meanings
         self._stepper = stepper
@@ -118,14 +118,17 @@ class Site:
         scenario = self._get_stepper(place.hazard, place.settings).scenario
         settings = list_settings(scenario)
         hazards = [*self._hazards.values()]
-        return Start(_name_scenario(scenario), scenario.system, _describe_given(scenario), settings, self._meanings, hazards)
+        given = _describe_given(scenario)
+        if given and self._budgets:
+            given += _describe_budgets(scenario, self._budgets)
+        return Start(_name_scenario(scenario), scenario.system, given, settings, self._meanings, hazards)
 
     def show(self, place: Place) -> Shown:
         """Return the state of a place, with its path and its next steps."""
         stepper = self._get_stepper(place.hazard, place.settings)
         screen = self._open(place).make_screen()
         steps = screen.path if place.at is None else stepper.open(place.path).steps
-        screen, steps = Renaming(self._get_names(place)).rename((screen, steps))
+        screen, steps = Renaming(stepper.names).rename((screen, steps))
         settings = list_settings(stepper.scenario)
         has_answers = self._answer_hazard is not None
         return Shown(_name_scenario(stepper.scenario), screen, steps, settings, stepper.condition_example, has_answers)
@@ -145,7 +148,7 @@ class Site:
         self, place: Place, goal: str | None, condition: str | None, budgets: Mapping[str, int]
     ) -> Iterator[Progress | Outcome]:
         """Yield the progress of a search from a place, and finally its outcome. To cancel it, stop iterating."""
-        for invented, own in self._get_names(place).items():
+        for invented, own in self._get_stepper(place.hazard, place.settings).names.items():
             if own != invented and any(f"{quote}{own}{quote}" in (condition or "") for quote in "'\""):
                 raise InvalidInput(CONDITION, None, f"only the picture has the name {own}: expected a condition without it")
         for report in self._open(place).search(goal, condition=condition, budgets=budgets):
@@ -162,10 +165,6 @@ class Site:
         self._open(place).write(file)
         return file.getvalue()
 
-    def _get_names(self, place: Place) -> Mapping[str, str]:
-        """A documented hazard has nothing of the user's files."""
-        return {} if place.hazard else self._names
-
     def _open(self, place: Place) -> Position:
         end = self._get_stepper(place.hazard, place.settings).open(place.path)
         if place.at is None:
@@ -176,7 +175,8 @@ class Site:
 
     def _make_stepper(self, hazard: str | None, settings: tuple[str, ...]) -> Stepper:
         if settings:
-            return Stepper(_change_settings(self._get_stepper(hazard, ()).scenario, settings), is_exact=True)
+            unchanged = self._get_stepper(hazard, ())
+            return Stepper(_change_settings(unchanged.scenario, settings), is_exact=True, names=unchanged.names)
         if hazard is None:
             return self._stepper
         if hazard not in self._hazards:
@@ -206,6 +206,14 @@ def _describe_given(scenario: Scenario) -> str:
         return ""
     replicas = format_count(scenario.size["replicas"], "replica")
     return f"{given.kind} {given.name} with {replicas} on {format_count(scenario.size['nodes'], 'node')}"
+
+
+def _describe_budgets(scenario: Scenario, budgets: Sequence[str]) -> str:
+    """Return the clause that says whether the model has the budgets of the user's workload. Only an eviction reads one."""
+    named = join_with_and([f"PodDisruptionBudget {name}" for name in budgets])
+    if convert(scenario.given, Given).budget:
+        return f", and {named}"
+    return f". The model omits {named}, since it evicts no pod."
 
 
 def _change_settings(scenario: Scenario, settings: tuple[str, ...]) -> Scenario:

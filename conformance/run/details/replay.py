@@ -23,6 +23,8 @@ class ReplayDetails(EvidenceDetails):
     """The steps of a counterexample, without their numbers."""
     reproduced: PropertyViolation | UnsetType = UNSET
     """For a Run of `explore`, `simulate` or `prove`, the violation that has occurred again."""
+    also_reproduced: list[PropertyViolation] | UnsetType = UNSET
+    """For a path that was saved by hand, its further violations and hazards."""
     violations: list[ManifestViolation] | UnsetType = UNSET
     """For a Run of `manifests`, the reproduced violation."""
     field: str | UnsetType = UNSET

@@ -1,5 +1,7 @@
 """A branch of a sweep is drawn on a time axis, with a band for each fault and a line from each request to its commit."""
 
+import re
+
 import pytest
 from click.testing import CliRunner
 
@@ -31,13 +33,17 @@ def test_faults_and_requests_last_from_their_start_to_their_end_or_to_that_of_th
         ("finding", 4000, {}),
     )
     assert list_bands(drawn) == {
-        "api-1 on cp-1": [(0.5, 2, "pause (1.5 s)")],
-        "cp-1": [(1, 3, "crash")],
-        "etcd-1 on cp-1": [(1.5, 3, "stall (60.0 s)")],
-        "kcm-1 on cp-1": [(2, 2.02, "rejected 20 ms after it was sent"), (0.25, 3, "committed 2.8 s after it was sent")],
+        "api-1 on cp-1": [(1.5, 3, "pause (1.5 s)")],
+        "cp-1": [(2, 4, "crash")],
+        "etcd-1 on cp-1": [(2.5, 4, "stall (60.0 s)")],
+        "kcm-1 on cp-1": [(3, 3.02, "rejected 20 ms after it was sent"), (1.25, 4, "committed 2.8 s after it was sent")],
     }
     assert [mark["kind"] for mark in drawn["lanes"][-1]["marks"]] == ["doubt", "drawn", "wrong"]
     assert len(drawn["sentences"]) == 7
+
+
+def test_a_write_has_the_time_that_the_run_and_its_findings_have():
+    assert [mark["time"] for mark in lay_out(("start", 5400, {}), ("create", 13_464, {}))["sentences"]] == [5.4, 13.464]
 
 
 def test_an_older_or_edited_run_gets_marks_or_another_picture():
@@ -58,7 +64,8 @@ def test_the_page_of_a_sweep_shows_an_election_within_the_pause(tab, tmp_path):
     assert pause["x"] < election["x"] < pause["x"] + pause["width"] <= finding["x"] + finding["width"]
     assert axis.locator(".band.is-request").count() > 0
     assert "acquires the Lease" in " ".join(axis.locator(".caption").all_inner_texts())
-    assert "1 s" in axis.locator(".axis").inner_text()
+    assert "10 s" in axis.locator(".axis").inner_text()
+    assert not re.search(r"cp-\d_[0-9a-f]{8}", tab.inner_text("body"))  # A Lease's holder has the name of its lane.
     assert "Click a dot" not in tab.inner_text("body")
 
 

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import name_faults
 
 COPIES = "pod copies"
@@ -42,17 +44,30 @@ FAULTS = {
 }
 
 
+class WholeWorkload(NamedTuple):
+    """The active pods and the replicas of a workload in one state, and the `part` of it for which a surplus is counted."""
+
+    pods: int
+    replicas: int | None
+    part: str
+
+
 def state_causes(causes: Sequence[HazardCause]) -> str:
     """Return the faults of which each is enough, how long they must last, and their names for `--set fault`."""
     return ", or ".join(map(_state_cause, causes))
 
 
-def state_harm(answer: HazardAnswer) -> str:
-    """Return how large the harm is, and how it ends."""
+def state_harm(answer: HazardAnswer, whole: WholeWorkload | None = None) -> str:
+    """Return how large the harm is, and how it ends. Beside a picture, a surplus also has the `whole` workload's numbers."""
     clauses = []
     if extent := answer.extent:
         reached = str(extent.reached) if answer.is_complete else f"{extent.reached} or more"
-        clauses.append(EXTENTS[extent.unit].format(reached=reached, allowed=extent.allowed))
+        if whole and extent.unit == "pods" and (whole.pods, whole.replicas) != (extent.reached, extent.allowed):
+            wanted = "" if whole.replicas is None else f" for {format_count(whole.replicas, 'replica')}"
+            surplus = f"{whole.part} has {extent.reached} where it should have at most {extent.allowed}"
+            clauses.append(f"the workload has {whole.pods} pods{wanted}, and {surplus}")
+        else:
+            clauses.append(EXTENTS[extent.unit].format(reached=reached, allowed=extent.allowed))
     if answer.recovery:
         end = state_recovery(answer.recovery)
         clauses.append(f"in this run, {end}" if answer.recovery.heals and not answer.is_complete else end)

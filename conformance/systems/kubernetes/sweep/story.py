@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
     compose_sentence,
@@ -142,7 +143,9 @@ def tell_branch(branch: Branch, fault: Fault | None, limits: Limits) -> Story:
     if fault:
         branch.advance(fault.moment)
         narrator.tell_fault(fault)
-    findings = branch.finish(fault, limits).account.findings
+    found = branch.finish(fault, limits).account.findings
+    rename = Renaming(narrator.holders).rename
+    findings = [finding._replace(message=rename(finding.message)) for finding in found]
     return Story(sorted([*narrator.steps, *narrator.tell_writes()], key=lambda step: step.time_ms), findings, narrator.requests)
 
 
@@ -155,6 +158,8 @@ class _Narrator:
         self._calls: list[tuple[int, Call]] = []
         """The requests to API servers, each with the time at which it was sent."""
         self.requests: dict[int, Request] = {}
+        self.holders: dict[str, str] = {}
+        """The process behind each identity that a Lease can have as its holder."""
         self._recording = branch.checked.recording
         self._lines: dict[int, int] = {}
         """The last line of the audit trace when each revision was committed."""
@@ -218,6 +223,8 @@ class _Narrator:
     def _take_request(self, _sender: str, _receiver: str, message: object) -> None:
         if isinstance(message, Call):
             self._calls.append((self._branch.world.now_ms, message))
+            if "/leases" in message.request.path:
+                self.holders |= {each.candidate.identity: each.name for each in self._cluster.components if each.candidate}
 
     def _take_message(self, sender: object, receiver: object, message: Any) -> None:
         if isinstance(message, Message) and message.type is MessageType.MsgApp and message.term > self._term:

@@ -52,7 +52,7 @@ def test_common_hazards_share_a_line_and_steps_have_the_nodes_of_the_user(tmp_pa
 def test_the_page_for_stepping_has_the_names_of_the_user_and_rejects_them_in_a_condition(tmp_path):
     inputs = UserInputs([describe_plane(tmp_path), write_objects(tmp_path / "app.yaml", make_workload("Deployment", "web", 1))])
     scenario = load_input("failover", SMALL, inputs)
-    site = Site(Stepper(scenario), names=Origin(scenario, "failover", SMALL, inputs).read_names())
+    site = Site(Stepper(scenario, names=Origin(scenario, "failover", SMALL, inputs).read_own_names()[0]))
     shown = str(site.show(Place(path=site.run_on(Place()))).screen)
     assert [name for name in ("worker-1", "web:1", "node-1", "app:1", "app:2") if name in shown] == ["worker-1", "web:1"]
     with pytest.raises(InvalidInput, match="only the picture has the name worker-1"):

@@ -124,8 +124,8 @@ HAZARDS = {
     ),
     "repeated_work": Hazard(
         "A Job has an active pod, although its status has all its completions.",
-        f"without a fault, Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since} (feature gate StaleControllerConsistencyJob); "
-        "with a fault, nothing: make the Job's work idempotent, so that an extra pod does no harm",
+        f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since} (feature gate StaleControllerConsistencyJob), "
+        "unless there is a fault; make the Job's work idempotent, so that an extra pod does no harm",
     ),
     "broken_anti_affinity": Hazard(
         "Two pods share a node or zone, although a required anti-affinity forbids that.",
