@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.features import Consequence
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.verdict import shortened
@@ -112,7 +113,7 @@ def _name_cause(trial: Trial) -> str:
 def _find_problem(trial: Trial) -> str:
     """Return what the server has done instead of its job, or ""."""
     if not 200 <= trial.code < 300:
-        return shortened(" ".join(f"responds with {trial.code} {at(trial.body, 'message') or ''}".split()))
+        return shortened(" ".join(conceal_output(f"responds with {trial.code} {at(trial.body, 'message') or ''}").split()))
     if trial.verb == "watch":
         return _find_problem_of_watch(trial)
     if trial.verb == "deletecollection":
