@@ -20,7 +20,6 @@ from pathlib import Path
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.catalogue import load_formats
-from kubeproof.conformance.check.grouping import find_history_format
 from kubeproof.conformance.check.skipped import list_skipped_files
 from kubeproof.conformance.check.unread_lines import (
     add_unread_lines,
@@ -31,11 +30,13 @@ from kubeproof.conformance.check.unread_lines import (
 from kubeproof.conformance.run.acceptance import is_accepting, make_key, omit_accepted, try_accept
 from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
 from kubeproof.conformance.run.decision import Account, Decision, decide
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.event_lines import extract_events
 from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import (
+    CACHE_LAG,
     AnyFormat,
     CannotBeJudged,
     CheckedTrace,
@@ -45,6 +46,7 @@ from kubeproof.conformance.run.format import (
     DescribingChecker,
     FolderFormat,
     Format,
+    HistoryOptions,
     Incomplete,
     LogOptions,
     OfRelease,
@@ -107,6 +109,7 @@ def check_file(
     *,
     all_violations: bool = False,
     model: object = None,
+    initial_value: str | None = None,
     invariants: Sequence[object] = (),
     rules: str | None = None,
     release: str | None = None,
@@ -119,13 +122,17 @@ def check_file(
     """Check a file, a folder or an archive. `format_` is the name of a format, or None to detect it by content.
 
     With `all_violations`, the check continues after the first wrong response. `model` replaces the sequential model of a client
-    history. `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has
+    history, and `initial_value` the nil with which its registers start.
+
+    `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has
     several. `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further
     profiles of kube-scheduler. The writes of `custom_controllers` are not compared with the reference. Long audit logs are
     read by `jobs` processes, and `tell` gets a line for each of their first violations before the check has ended.
     """
     announce = partial(_announce_violations, tell, path) if tell else None
     options = LogOptions(invariants, cache_lag_s, scheduler_profiles, custom_controllers, jobs, announce)
+    of_history = HistoryOptions(model, initial_value)
+    used: set[Demand] = set()
 
     def detect() -> tuple[str, Open]:
         recognised = _recognise_file(path, format_, limits)
@@ -133,8 +140,12 @@ def check_file(
             folder = _recognise_folder(path, format_, limits)
             if release is not None:
                 raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got the format {folder.name}")
-            if model is not None and folder.with_model is not None:
-                folder = folder.with_model(model)
+            if rules is not None:
+                raise _reject_rules(path, folder, rules)
+            if of_history != HistoryOptions():
+                if folder.with_model is None:
+                    raise _reject_model(path, folder.name, of_history)
+                folder = folder.with_model(of_history)
             _require_applicable(path, folder, options)
             return folder.name, partial(_check_folder, folder, Path(path), limits, options)
         row, first, blocks = recognised
@@ -143,16 +154,21 @@ def check_file(
             row = _with_release(path, row, release)
         if rules is not None:
             row = _choose_rules(path, row, rules)
+        if of_history != HistoryOptions():
+            if not (isinstance(row, WholeFormat) and row.with_model):
+                raise _reject_model(path, row.name, of_history)
+            row = row.with_model(of_history)
         if isinstance(row, WholeFormat):
-            chosen = row if model is None else _choose_model(path, row, model)
-            if chosen.merge_logs:
-                return row.name, partial(chosen.merge_logs, [Recording(path, blocks)], limits, options)
-            return row.name, partial(chosen.judge, path, blocks, limits)
+            if row.merge_logs:
+                return row.name, partial(row.merge_logs, [Recording(path, blocks)], limits, options)
+            return row.name, partial(row.judge, path, blocks, limits)
         if cache_lag_s is not None and (open_with_lag := row.open_with_lag):
             row = row._replace(open=lambda path, blocks, limits: open_with_lag(path, blocks, limits, cache_lag_s))
+            used.add(CACHE_LAG)
         return row.name, partial(_open_trace, row, path, first, blocks, limits)
 
-    return check_input(path, format_, detect, limits, all_violations=all_violations)
+    result = check_input(path, format_, detect, limits, all_violations=all_violations)
+    return replace(result, used=result.used | used)
 
 
 def _check_folder(row: FolderFormat, folder: Path, limits: Limits, options: LogOptions) -> CheckedTrace:
@@ -198,10 +214,10 @@ def _reject_option(path: str, row: AnyFormat, flags: str) -> InvalidInput:
     return InvalidInput(path, None, f"expected logs of Kubernetes with {flags}, got {got}: check it without {flags}")
 
 
-def _choose_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
-    if row.with_model is None:
-        raise InvalidInput(path, None, f"expected a client history with --model, got {row.name}")
-    return row.with_model(model)
+def _reject_model(path: str, got: str, options: HistoryOptions) -> InvalidInput:
+    """Return the error for an input that takes no sequential model."""
+    flag = "--initial-value" if options.model is None else "--model"
+    return InvalidInput(path, None, f"expected a client history with {flag}, got {got}")
 
 
 def _with_release(path: str, row: Format | WholeFormat, release: str) -> Format:
@@ -212,8 +228,12 @@ def _with_release(path: str, row: Format | WholeFormat, release: str) -> Format:
 
 def _choose_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
     if not isinstance(row, Format) or rules not in row.open_by_rules:
-        raise InvalidInput(path, None, f"expected a Run of Raft with --rules {rules}, got {row.name}")
+        raise _reject_rules(path, row, rules)
     return row._replace(open=row.open_by_rules[rules])
+
+
+def _reject_rules(path: str, row: AnyFormat, rules: str) -> InvalidInput:
+    return InvalidInput(path, None, f"expected a Run of Raft with --rules {rules}, got {row.name}")
 
 
 def _open_trace(row: Format, path: str, first: bytes, blocks: Iterator[bytes], limits: Limits) -> OpenedTrace | CheckedTrace:
@@ -500,7 +520,7 @@ def _check_stream(
     if isinstance(checker, CollectingChecker):
         conclusion = checker.conclude()
         rejections += conclusion.rejections
-        details.features = conclusion.features
+        details.features = conclusion.features or UNSET
         if conclusion.themes:
             details.themes = [*conclusion.themes]
         account.gaps += conclusion.gaps
@@ -555,6 +575,14 @@ def detect_format(path: str, limits: Limits) -> str | None:
     except InvalidInput:
         return None
     return row.name
+
+
+def find_history_format(path: str, limits: Limits) -> FolderFormat | None:
+    """Return the format of a folder or an open archive with client histories, which a check of logs would skip."""
+    if not is_folder(Path(path)):
+        return None
+    rows = [row for row in load_formats() if isinstance(row, FolderFormat) and not row.merge_logs]
+    return next((row for row in rows if row.recognises(find_root(Path(path)), limits)), None)
 
 
 def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderFormat:

@@ -1,45 +1,72 @@
 """Decides which paths of a command line are checked together.
 
-Each path is usually a trace of its own. But a snapshot of a cluster says little alone, and belongs to the audit
-logs that are given with it.
+Two leaders of one term appear only in two logs, while unrelated recordings contradict each other if they are merged. So each
+format says which of its inputs are of one cluster, and which may be. A snapshot says little alone, and belongs to the audit logs
+that are given with it.
 """
 
 from __future__ import annotations
 
 import os
 import re
-from collections.abc import Sequence
-from pathlib import Path
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from itertools import pairwise
+from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import load_formats
-from kubeproof.conformance.run.folders import find_root, is_folder
-from kubeproof.conformance.run.format import FolderFormat, WholeFormat
+from kubeproof.conformance.check.check import find_history_format, recognise_merged
+from kubeproof.conformance.run.format import Link, Recording, Relate, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.skipped_lines import SkippedLines
+from kubeproof.conformance.run.unread import UnreadKeys
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.workers.interruptions import INTERRUPTIONS
 
 ARCHIVE = re.compile(r"\.(zip|tgz|tar(\.\w+)?)$")
 START_BYTES = 1 << 16
 
 
-def group_paths(paths: Sequence[str]) -> list[list[str]]:
-    """Return the paths of each input, in the order of their first ones."""
-    groups = {position: [path] for position, path in enumerate(paths)}
-    if len(paths) > 1:
-        starts = [*map(_read_start, paths)]
-        selections = (row.select_parts(starts) for row in load_formats() if isinstance(row, WholeFormat))
-        parts = [position for position in max(selections, key=len) if not find_history_format(paths[position], Limits())]
-        for position in parts[1:]:
-            groups[parts[0]] += groups.pop(position)
-    return [*groups.values()]
+class Group(NamedTuple):
+    """The paths of one input, and those of other inputs that may be of the same cluster. One input of such a set has them."""
+
+    paths: list[str]
+    candidates: Sequence[str] = ()
 
 
-def find_history_format(path: str, limits: Limits) -> FolderFormat | None:
-    """Return the format of a folder or an open archive with client histories, which a check of logs would skip."""
-    if not is_folder(Path(path)):
-        return None
-    rows = [row for row in load_formats() if isinstance(row, FolderFormat) and not row.merge_logs]
-    return next((row for row in rows if row.recognises(find_root(Path(path)), limits)), None)
+def group_paths(paths: Sequence[str], limits: Limits) -> list[Group]:
+    """Return the inputs, in the order of their first paths."""
+    if len(paths) < 2:
+        return [Group([*paths])]
+    with UnreadKeys().collect(), SkippedLines().collect():  # The checks report these.
+        links = [*_link_snapshots(paths)]
+        settled = {position for link in links for position in link[:2]}
+        pipes = [position for position, path in enumerate(paths) if is_pipe(path) and position not in settled]
+        readable = _sort_by_format(paths, {*range(len(paths))} - settled - {*pipes}, limits)
+        for relate, recordings in readable.items():
+            links += _link(relate, recordings, limits)
+    groups = _connect(len(paths), [link for link in links if link.is_certain])
+    candidates = {group[-1]: group for group in _connect(len(paths), links)}
+    mergeable = sorted([*pipes, *[position for recordings in readable.values() for position in recordings]])
+    candidates |= dict.fromkeys(pipes, mergeable)
+    return [
+        Group([paths[own] for own in group], [paths[other] for other in candidates.get(group[-1], ()) if other not in group])
+        for group in groups
+    ]
+
+
+def is_pipe(path: str) -> bool:
+    """Whether an input can be read only once."""
+    return path == "-" or (os.path.exists(path) and not os.path.isdir(path) and not is_regular_file(path))
+
+
+def _link_snapshots(paths: Sequence[str]) -> Iterator[Link]:
+    starts = [*map(_read_start, paths)]
+    selections = (row.select_parts(starts) for row in load_formats() if isinstance(row, WholeFormat))
+    parts = [position for position in max(selections, key=len) if not find_history_format(paths[position], Limits())]
+    return (Link(*pair, is_certain=True) for pair in pairwise(parts))
 
 
 def _read_start(path: str) -> bytes | None:
@@ -52,3 +79,41 @@ def _read_start(path: str) -> bytes | None:
         return next(read_chunks(file, Limits()), b"")[:START_BYTES]
     except InvalidInput:
         return b""
+
+
+def _sort_by_format(paths: Sequence[str], positions: Iterable[int], limits: Limits) -> dict[Relate, dict[int, Recording]]:
+    """Return the inputs of each format that can relate them. The check of any other input reports what is wrong with it."""
+    found: dict[Relate, dict[int, Recording]] = defaultdict(dict)
+    for position in sorted(positions):
+        path = paths[position]
+        with suppress(InvalidInput):
+            row, _, _ = recognise_merged(path, None, Limits())
+            if row.relate and not find_history_format(path, Limits()):
+                found[row.relate][position] = Recording(path, _read_later(path, limits))
+    return found
+
+
+def _read_later(path: str, limits: Limits) -> Iterator[bytes]:
+    """Open a file only when it is read, since a command line may name more than a process can keep open."""
+    yield from recognise_merged(path, None, limits)[2]
+
+
+def _link(relate: Relate, recordings: dict[int, Recording], limits: Limits) -> list[Link]:
+    positions = [*recordings]
+    if len(positions) < 2:
+        return []
+    try:
+        links = relate([*recordings.values()], limits)
+        return [Link(positions[first], positions[second], is_certain) for first, second, is_certain in links]
+    except (InvalidInput, *INTERRUPTIONS):  # Then nothing shows that they are unrelated.
+        return [Link(*pair, is_certain=False) for pair in pairwise(positions)]
+
+
+def _connect(count: int, links: Iterable[Link]) -> list[list[int]]:
+    """Return the connected components of the positions, in order."""
+    components = {position: {position} for position in range(count)}
+    for first, second, _ in links:
+        if components[first] is not components[second]:
+            joined = components[first] | components[second]
+            components |= dict.fromkeys(joined, joined)
+    return [sorted(component) for position, component in components.items() if position == min(component)]

@@ -6,20 +6,23 @@ A violation gets the conflicting operations with their lines in the file. A hist
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from kubeproof.conformance.histories.contradictable import is_contradictable
 from kubeproof.conformance.histories.explain import Explanation, describe_operation
 from kubeproof.conformance.histories.history import NEVER, History, Operation
+from kubeproof.conformance.histories.initial import find_initial_value
 from kubeproof.conformance.histories.judge import LINEARIZABLE, judge
 from kubeproof.conformance.histories.model import Model, format_edn
-from kubeproof.conformance.histories.origins import find_lookalike, find_unwritten, find_writer
+from kubeproof.conformance.histories.origins import find_lookalike, find_unwritten, find_writer, is_ever_sent
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation, WrongResponse
 from kubeproof.conformance.run.details.evidence import Citation, Evidence
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import shortened
 
@@ -41,13 +44,23 @@ class HistoryFile(NamedTuple):
     """Returns the operations that the history omits because they have failed."""
 
 
-def check_history_file(file: HistoryFile, model: Model, history: History, limits: Limits) -> CheckedTrace:
-    """Check the history that was read from a file."""
+def check_history_file(file: HistoryFile, model: Model, history: History, limits: Limits, *, knows_start: bool) -> CheckedTrace:
+    """Check the history that was read from a file. Unless the user `knows_start`, the initial value is only assumed."""
     found = judge(model, history, limits)
     account = found.make_account()
     details = CheckDetails(contents=describe_operations(len(history), {operation.process for operation in history}))
     if explanation := found.explanation:
         account.findings[0], details.wrong_response = _explain_finding(account.findings[0], file, model, history, explanation)
+        stuck = explanation.stuck
+        if not knows_start and (value := find_initial_value(model, history, stuck, limits)) is not None:
+            advice = f"give --initial-value {shlex.quote(shortened(format_edn(value)))} if the store starts with that value"
+            # A value that a client sends may also have reached the wrong key, or have been read too early.
+            if not is_ever_sent(model, [*history, *file.list_failed()], value):
+                unwritten = f"process {stuck.process} reads a value that no client has written"
+                reason = f"{unwritten}; {advice}, or --initial-value nil if it starts empty"
+                gap = Gap(GapKind.UNSETTLED, reason, (LINEARIZABLE,), (file.path, file.find_completion(stuck)))
+                return CheckedTrace(len(history), Account(gaps=[gap]), details=CheckDetails(contents=details.contents))
+            details.wrong_response.advice.insert(1, f"{advice}, with which the history is linearizable")
         details.citation = Citation.INVOCATIONS
         details.legal_prefix = [describe_operation(model, operation) for operation in explanation.prefix]
         details.core = [_report_operation(model, operation) for operation in explanation.core]

@@ -29,11 +29,17 @@ def find_unwritten(model: Model, history: History, reader: Operation) -> Item | 
     """Return what the reader has observed and no operation of the history can have written."""
     if type(model) not in _TRACED:
         return None
-    written: dict[Hashable, list[Any]] = defaultdict(lambda: [None])  # Each key is nil at first.
+    written: dict[Hashable, list[Any]] = defaultdict(lambda: [None, _get_initial(model)])
     for operation in history:
         for key, value in _list_written(model, operation):
             written[key].append(value)
-    return next((item for item in _list_observed(model, reader) if item.value not in written[item.key]), None)
+    return next((item for item in list_observed(model, reader) if item.value not in written[item.key]), None)
+
+
+def _get_initial(model: Model) -> Any:
+    if isinstance(model, Transactions):
+        return model.unwritten
+    return None if isinstance(model, VersionedRegister) else model.initial
 
 
 def find_writer(model: Model, candidates: History, item: Item, reader: Operation) -> Operation | None:
@@ -55,6 +61,11 @@ def find_lookalike(model: Model, history: History, item: Item) -> tuple[Operatio
     return None
 
 
+def is_ever_sent(model: Model, history: History, value: Any) -> bool:
+    """Return whether an operation writes a value to any key, in any type."""
+    return any(_erase_type(item.value) == _erase_type(value) for each in history for item in _list_written(model, each))
+
+
 def _erase_type(value: Any) -> str:
     """Return a value without the marks of a string, a keyword or a floating-point number."""
     return format_edn(value).strip('"').removeprefix(":").removesuffix(".0")
@@ -72,7 +83,8 @@ def _list_written(model: Model, operation: Operation) -> Iterator[Item]:
                     yield from _list_elements(key, value)
 
 
-def _list_observed(model: Model, operation: Operation) -> Iterator[Item]:
+def list_observed(model: Model, operation: Operation) -> Iterator[Item]:
+    """Yield the values that a completed operation has found."""
     match operation.request:
         case ("read", *_):
             value = operation.answer[1] if isinstance(model, VersionedRegister) else operation.answer

@@ -11,6 +11,8 @@ from typing import Any
 from kubeproof.conformance.histories.history import UNKNOWN
 from kubeproof.conformance.histories.model import REJECTED, Model, State, format_edn
 
+STEPS = ("r", "w", "append")
+
 
 class Transactions(Model):
     """A request is `("txn", (f, key, value), ...)` with the functions `r`, `w` and `append`. Its response has the values read.
@@ -19,6 +21,8 @@ class Transactions(Model):
     """
 
     initial: State = frozenset()
+    unwritten: Any = None
+    """The value of each key before its first write."""
 
     def step(self, state: State, request: Any, answer: Any) -> State:
         values = dict(state)
@@ -26,12 +30,14 @@ class Transactions(Model):
             if function == "w":
                 values[key] = value
             elif function == "append":
-                values[key] = (*values.get(key, ()), value)
+                values[key] = (*values.get(key, self.unwritten or ()), value)
             elif answer is not UNKNOWN:
                 if not isinstance(answer, (tuple, list)):
                     return REJECTED
                 got = answer[number][2]
-                if got != values.get(key) and (key in values or got != ()):  # An absent key may be read as an empty list.
+                expected = values.get(key, self.unwritten)
+                is_absent = key not in values and expected is None  # Such a key may be read as an empty list.
+                if got != expected and not (is_absent and got == ()):
                     return REJECTED
         return frozenset(values.items())
 
@@ -42,7 +48,7 @@ class Transactions(Model):
         both = [request[1:]] if answer is UNKNOWN else [request[1:], answer]
         if request[0] != "txn" or not all(isinstance(steps, tuple) and len(steps) == len(request) - 1 for steps in both):
             return False
-        return all(isinstance(step, tuple) and len(step) == 3 and step[0] in ("r", "w", "append") for step in sum(both, ()))
+        return all(isinstance(step, tuple) and len(step) == 3 and step[0] in STEPS for step in sum(both, ()))
 
     def describe(self, request: Any, answer: Any) -> str:
         return format_edn(request[1:] if answer is UNKNOWN else answer)

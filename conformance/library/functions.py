@@ -61,6 +61,7 @@ def check(
     namespace: str | None = None,
     merge: bool | None = None,
     model: Path | None = None,
+    initial_value: str | float | None = None,
     all_: bool = False,
     always: Mapping[str, str] | None = None,
     eventually: Mapping[str, str] | None = None,
@@ -78,6 +79,7 @@ def check(
     "raft" or "etcd", for a Run of Raft. `clock_skew_s` says how far the clocks in the facts of Raft nodes may differ.
     For logs of Kubernetes, `cache_lag_s` says how stale caches may be, and `scheduler_profiles` names those of kube-scheduler.
     The writes of `custom_controllers` are checked by the rules only, and not compared with the reference.
+    `initial_value` is what each register of a client history holds at first: a number, or a text in EDN.
     With `whole_cluster`, the paths have the watches of a cluster, and all requests of its only client.
     With `object_`, such as "pod/web-0", no rule is checked, and `stories` says who created, changed and deleted that object.
     With `spec`, which is the name of one that ships or FILE.py[:NAME], some run of that specification must explain the trace.
@@ -100,6 +102,7 @@ def check(
         merge=merge,
         rules=rules,
         model=format_path(model),
+        initial_value=initial_value,
         always=dict(always or {}),
         eventually=dict(eventually or {}),
         release=release,

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Protocol, cast, runtime_checkable
 
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.features import Feature
@@ -143,6 +144,7 @@ class Format(NamedTuple):
     """Returns this format with the reference standing in for that Kubernetes."""
     make_certain_checker: Callable[[], Checker] | None = None
     """Returns a checker of only those violations that no unread line can explain."""
+    relate: Relate | None = None
 
 
 Announce = Callable[["CheckedTrace"], None]
@@ -159,6 +161,39 @@ class LogOptions(NamedTuple):
     jobs: int = 1
     announce: Announce | None = None
 
+
+CACHE_LAG = Demand(
+    DemandKind.LIMIT, "--cache-lag", "--cache-lag applies to no write in the logs", "add an audit log, or remove it"
+)
+
+
+def name_controller(name: str) -> Demand:
+    """Return the demand of a custom controller, which a write of that controller meets."""
+    return Demand(DemandKind.VALUE, f"--custom-controller {name}", f"--custom-controller {name} applies to no write in the logs")
+
+
+def name_profile(name: str) -> Demand:
+    """Return the demand of a scheduler's profile, which a pod with that schedulerName meets."""
+    return Demand(DemandKind.VALUE, f"--scheduler-profile {name}", f"--scheduler-profile {name} applies to no pod in the logs")
+
+
+class HistoryOptions(NamedTuple):
+    """What a user can say about a client history: its sequential model, and in EDN the value of an unwritten register."""
+
+    model: object = None
+    initial_value: str | None = None
+
+
+class Link(NamedTuple):
+    """Two inputs, by their positions, that are of one cluster, or may be."""
+
+    first: int
+    second: int
+    is_certain: bool
+
+
+Relate = Callable[[Sequence[Recording], Limits], Iterable[Link]]
+"""Reads inputs of one format, and tells which of them belong together. A folder or an archive has no blocks."""
 
 TraceFinding = Finding[Hashable, Evidence]
 """A finding in a trace. Its `step` is the line that completes it, if the message should start with that."""
@@ -223,8 +258,8 @@ class WholeFormat(NamedTuple):
     """Checks a file."""
     begins: str
     """Describes a recognised line, for error messages."""
-    with_model: Callable[[Any], WholeFormat] | None = None
-    """Returns this format with another sequential model of the recorded object, for `--model`."""
+    with_model: Callable[[HistoryOptions], WholeFormat] | None = None
+    """Returns this format with another sequential model of the recorded object, for `--model` and `--initial-value`."""
     merge: Callable[[Sequence[Recording], Limits], CheckedTrace] | None = None
     """Checks several files as one."""
     recognises_start: Callable[[bytes], bool] = lambda _: False
@@ -239,6 +274,7 @@ class WholeFormat(NamedTuple):
     """Whether `merge` also takes folders and archives, each as a Recording without blocks."""
     accepts_file: Callable[[str, bytes], bool] = lambda _path, _text: False
     """Whether a file that no format accepts has this one, by its path and its text."""
+    relate: Relate | None = None
 
 
 class FolderFormat(NamedTuple):
@@ -249,7 +285,7 @@ class FolderFormat(NamedTuple):
     judge: Callable[[Path, Limits], CheckedTrace]
     contains: str
     merge_logs: Callable[[Sequence[Recording], Limits, LogOptions], CheckedTrace] | None = None
-    with_model: Callable[[Any], FolderFormat] | None = None
+    with_model: Callable[[HistoryOptions], FolderFormat] | None = None
     takes_damage: bool = False
     """Whether it checks what is left of a damaged archive, and reports the rest as a gap."""
 

@@ -59,6 +59,7 @@ _OPTIONS = (
     click.option(
         "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or your own one of a counterexample."
     ),
+    click.option("--initial-value", metavar="EDN", help="What each register of a client history holds before its first write."),
     click.option(
         "--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable."
     ),
@@ -129,7 +130,8 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     timeline of the incident, and --report draws that as an HTML page.
 
     Some violations, such as two leaders, only appear when logs are compared. So put the logs of one cluster, or of all
-    replicas of your own controller, into one folder, or name them with --merge. Otherwise each log is checked alone.
+    replicas of your own controller, into one folder, or name them with --merge. Otherwise logs are only checked together if
+    they show that they are of one cluster.
 
     To let your own program write a trace, look up its format with `kubeproof help PAGE`. The page is checking-traces.md for a
     Raft library, client-histories.md for the clients of a store, and checking-against-specifications.md for any other program.

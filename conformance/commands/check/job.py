@@ -7,7 +7,7 @@ replay. check/ detects each format and runs its checker.
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -16,6 +16,7 @@ from msgspec import structs
 
 from kubeproof.conformance.catalogue import FORMAT_NAMES
 from kubeproof.conformance.commands.accepted import add_acceptance
+from kubeproof.conformance.commands.check.demands import add_shared_demands, compare_with_candidates
 from kubeproof.conformance.commands.check.history_model import open_history_model
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.check.presenter import CheckPresenter
@@ -33,16 +34,24 @@ from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.check.grouping import Group
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
 
 def make_jobs(
-    options: CheckOptions, execution: Execution, *, has_replay: bool = False, is_complete: bool = False, announces: bool = False
+    options: CheckOptions,
+    execution: Execution,
+    *,
+    has_replay: bool = False,
+    is_complete: bool = False,
+    announces: bool = False,
+    custom_controllers: Sequence[str] = (),
 ) -> list[Job]:
     """Return a job for each trace. Raises InvalidInput.
 
     With `has_replay`, a result names the command that repeats it. If it `is_complete`, its details have all that the page shows
     of an incident, for which the logs are read a second time. A job that `announces` tells the violations in a long log early.
+    `custom_controllers` are those of a whole configuration, which need not occur in these files.
     """
     options.require_valid(has_cluster=execution.cluster is not None)
     # A mistake in one of these is reported once, not for each file.
@@ -66,23 +75,29 @@ def make_jobs(
     )
     present = prefer(own, CheckDetails)
 
-    def check(trace: CheckOptions, _subject: str, limits: Limits) -> Result:
+    def check(trace: CheckOptions, candidates: Sequence[str], _subject: str, limits: Limits) -> Result:
         if has_own_model or _has_paths_to_replay(trace):
             result = _check_or_replay(trace, processors, limits)
         else:
             result = _check_trace(trace, processors, limits, tell)
+            result = compare_with_candidates(
+                result,
+                trace.files,
+                candidates,
+                lambda files: _check_trace(structs.replace(trace, files=files), processors, limits),
+            )
         if has_replay:
             command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
             result = replace(result, details=result.details | CheckDetails(replay=command))
         return present(result).complete().result if is_complete else result
 
-    traces = [structs.replace(options, files=files) for files in _group_files(options)]
-    jobs = [
-        Job(trace.kind, " ".join(trace.files), partial(check, trace), present, fingerprint=partial(_hash_trace, trace))
-        for trace in traces
-    ]
+    jobs = []
+    for files, candidates in _group_files(options, execution.limits()):
+        trace = structs.replace(options, files=files, custom_controllers=[*custom_controllers, *options.custom_controllers])
+        fingerprint = partial(_hash_trace, trace, candidates)
+        jobs.append(Job(trace.kind, " ".join(files), partial(check, trace, candidates), present, fingerprint=fingerprint))
     jobs = add_acceptance(jobs, options.accepted, updates=options.update_accepted)
-    return execution.distribute(jobs, execution.cluster)
+    return add_shared_demands(execution.distribute(jobs, execution.cluster), options)
 
 
 def _has_paths_to_replay(options: CheckOptions) -> bool:
@@ -97,15 +112,15 @@ def _names_python(name: str | None) -> bool:
     return name is not None and ".py" in name
 
 
-def _group_files(options: CheckOptions) -> list[list[str]]:
+def _group_files(options: CheckOptions, limits: Limits) -> list[Group]:
     """Return the files of each trace."""
-    from kubeproof.conformance.check.grouping import group_paths
+    from kubeproof.conformance.check.grouping import Group, group_paths
 
     if options.merge or options.whole_cluster:
-        return [options.files]
-    if options.rules is None and options.release is None:
-        return group_paths(options.files)
-    return [[path] for path in options.files]
+        return [Group(options.files)]
+    if all(value is None for value in (options.rules, options.release, options.model, options.initial_value)):
+        return group_paths(options.files, limits)
+    return [Group([path]) for path in options.files]  # These options are for formats whose files stand alone.
 
 
 def _check_trace(options: CheckOptions, processors: int, limits: Limits, tell: Callable[[str], object] | None = None) -> Result:
@@ -138,6 +153,7 @@ def _check_trace(options: CheckOptions, processors: int, limits: Limits, tell: C
             limits,
             all_violations=options.all,
             model=model,
+            initial_value=None if options.initial_value is None else str(options.initial_value),
             invariants=_parse_invariants(options),
             rules=options.rules,
             release=check_release(options.release),
@@ -158,10 +174,10 @@ def _parse_invariants(options: CheckOptions) -> tuple[Invariant, ...]:
     return parse_invariant_options(list_assignments(options.always), list_assignments(options.eventually))
 
 
-def _hash_trace(options: CheckOptions) -> str | None:
+def _hash_trace(options: CheckOptions, candidates: Sequence[str]) -> str | None:
     if options.spec or options.model:  # They may depend on any file.
         return None
-    return hash_inputs(options, options.files)
+    return hash_inputs(options, [*options.files, *candidates])
 
 
 def _check_or_replay(options: CheckOptions, processors: int, limits: Limits) -> Result:
@@ -177,6 +193,9 @@ def _check_or_replay(options: CheckOptions, processors: int, limits: Limits) -> 
         options = structs.replace(options, model=None)
     if header is None or not header.is_counterexample:
         return _check_trace(options, processors, limits)
+    if header.system != "raft" and (options.rules or options.model):
+        flag = "--rules" if options.rules else f"--model {options.model}"
+        raise InvalidInput(path, None, f"expected no {flag} with steps of the model {header.system!r}")
     # Raft's counterexamples are also traces, but no trace shows a violation of liveness.
     if header.system == "raft" and (checked := _check_trace(options, processors, limits)).verdict is not Verdict.HOLDS:
         return checked

@@ -32,6 +32,7 @@ class CheckOptions(Options):
     update_accepted: bool = False
     object: str | None = None
     namespace: str | None = None
+    initial_value: str | int | float | None = None
 
     kind = "check"
     patterns = ("files",)
@@ -62,6 +63,9 @@ class CheckOptions(Options):
             raise reject_option("--whole-cluster", "expected files or folders with --whole-cluster, got standard input")
         if self.merge and self.rules is not None:
             raise reject_option("--rules", "expected no --merge with --rules: a Run has the events of all nodes in one file")
+        for flag in ("--model", "--initial-value"):
+            if self.merge and flag in flags:
+                raise reject_option(flag, f"expected no --merge with {flag}: a history is one file")
         if self.merge and self.release is not None and not self.whole_cluster:
             raise reject_option("--release", "expected no --merge with --release, which is for a file of recorded responses")
         if self.clock_skew is not None and not self.merge:

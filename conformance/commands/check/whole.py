@@ -12,7 +12,7 @@ from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.whole import SYSTEM
 
-INAPPLICABLE = ("--always", "--eventually", "--clock-skew", "--model", "--rules", "--spec")
+INAPPLICABLE = ("--always", "--eventually", "--clock-skew", "--model", "--initial-value", "--rules", "--spec")
 
 
 def is_whole_cluster(options: CheckOptions) -> bool:

@@ -110,9 +110,8 @@ def make_entry_jobs(entry: Entry, project: Project, given: VerifyOptions, execut
         case SimulateOptions(takes_default_release=True):
             return make_jobs(structs.replace(options, release=project.release), execution)
         case CheckOptions():
-            if options.spec is None and options.object is None:
-                options = structs.replace(options, custom_controllers=[*project.custom_controllers, *options.custom_controllers])
-            return make_jobs(options, execution, has_replay=True)
+            custom = project.custom_controllers if options.spec is None else ()
+            return make_jobs(options, execution, has_replay=True, custom_controllers=custom)
         case OperatorOptions():
             folder = choose_subfolder(execution.out, options.plan)
             return make_jobs(options, execution._replace(out=Path(folder) if folder else None), project.release)

@@ -26,9 +26,11 @@ from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, apply_excuses
+from kubeproof.conformance.run.format import name_controller
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
@@ -100,6 +102,7 @@ def check_trace(
     causes = [*report_shared_uids(shared), *report_repeated_version(trace)]
     account = Account(sorted(results.checked), causes, outside=results.unchecked)
     account.outside |= _name_uncompared(results.uncompared)
+    account.used.update(map(name_controller, [*results.actors, ALL] if results.actors else ()))
     for found in results.found:
         if found not in confirmed:
             account.outside[found.finding.property] = UNORDERED

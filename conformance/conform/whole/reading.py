@@ -10,10 +10,11 @@ from typing import Any
 
 from kubeproof.conformance.conform.whole.checking import check_trace, join_plans
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.folders import is_folder
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
+from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, LogOptions, Recording, name_profile
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.ndjson import LineDecoder, align_to_lines, open_archives_around, read_blocks, read_chunks
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.clients import Client
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import detect_reader
 from kubeproof.conformance.systems.kubernetes.logs.readers.watches import WatchReader
 from kubeproof.conformance.systems.kubernetes.objects.uids import UNIQUE
+from kubeproof.conformance.systems.kubernetes.rules.placement import get_scheduler_name
 from kubeproof.conformance.systems.kubernetes.whole.periods import REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.release import Release
@@ -57,6 +59,8 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     quiet_s = REST_S if options.cache_lag_s is None else options.cache_lag_s
     trace.rests += infer_rests(trace, quiet_s)
     checked = _check_all([trace], release, options, limits)
+    checked.account.used.add(CACHE_LAG)
+    checked.account.demands += [_name_skipped(part.path) for part in parts if part.is_chosen and part.path in skipped]
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
     if has_global_versions(trace):
         try:
@@ -70,6 +74,10 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     if skipped:
         remarks.append(f"skipped, neither watches nor requests: {join_names(skipped)}")
     return checked._replace(remarks=[*remarks, *checked.remarks])
+
+
+def _name_skipped(path: str) -> Demand:
+    return Demand(DemandKind.FILE, path, f"--whole-cluster reads nothing of {path}", "check it without that option")
 
 
 def _add_server_guarantees(account: Account, parts: Iterable[Part], limits: Limits) -> None:
@@ -118,6 +126,8 @@ def _check_all(traces: Sequence[Trace], release: Release | None, options: LogOpt
         finding._replace(step=None, evidence=[each for each in finding.evidence if isinstance(each, Evidence)])
         for finding in account.findings
     ]
+    pods = [change.new for trace in traces for change in trace.changes if change.kind == "pods" and change.new]
+    account.used.update(name_profile(get_scheduler_name(pod)) for pod in pods)
     writes = sum(len(trace.changes) for trace in traces)
     requests = sum(len(trace.requests) for trace in traces)
     rests = sum(len(trace.rests) for trace in traces)

@@ -54,6 +54,8 @@ class Results:
         self.unchecked: dict[str, str] = {}
         self.uncompared: set[str] = set()
         """The effects and the fields of writes for which the reference has neither found a reason, nor excluded one."""
+        self.actors: set[str] = set()
+        """The controllers that have had something to compare."""
         self.trace = trace
 
     def run(self, id_: str, check: Callable[[], Check]) -> Check:
@@ -77,6 +79,7 @@ class Results:
 
     def compare(self, actor: str, comparison: Comparison, history: History) -> Check:
         """Run a comparison of a controller with the reference, for which any of the possible releases will do."""
+        self.actors.add(actor)
         custom = self.settings.custom
         if not {actor, ALL}.isdisjoint(custom) or (custom and actor == CLUSTER):
             return None

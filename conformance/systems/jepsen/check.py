@@ -9,12 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
+from typing import cast
 
+from kubeproof.conformance.histories.initial import start_at
 from kubeproof.conformance.histories.judged import HistoryFile, check_history_file
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CheckedTrace
+from kubeproof.conformance.run.format import CheckedTrace, HistoryOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.unread import get_unread_keys
@@ -25,19 +27,24 @@ from kubeproof.conformance.systems.jepsen.entries import (
     decode_text,
     find_completion,
     list_failed,
+    name_transactions,
     pair_operations,
     read_edn_entries,
 )
 from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
 from kubeproof.conformance.systems.jepsen.store import find_histories
+from kubeproof.conformance.systems.jepsen.values import parse_initial_value
 from kubeproof.conformance.systems.jepsen.versions import extract_versions, is_versioned
 
 ISOLATION = "transactions were checked for strict serializability; for weaker isolation levels, such as read committed, use Elle"
 
 
-def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> CheckedTrace:
-    """Check a history against the model, or if that is None, against the one that its operations suggest."""
+def check_entries(path: str, entries: Iterable[Entry], options: HistoryOptions, limits: Limits) -> CheckedTrace:
+    """Check a history against the user's model, or else against the one that its operations suggest."""
+    model = cast("Model | None", options.model)
     all_entries = list(entries)
+    if model is None or model is MODELS["transactions"]:
+        all_entries = name_transactions(all_entries)
     if model is None and is_versioned(all_entries):
         model = MODELS["versioned-register"]
     has_versions = model is MODELS["versioned-register"]
@@ -56,20 +63,23 @@ def check_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
                 )
     failed = partial(list_failed, path, unpacked, history, has_versions=has_versions)
     file = HistoryFile(path, partial(find_completion, all_entries), failed)
-    result = check_history_file(file, model, history, limits)
+    started = model if options.initial_value is None else start_at(model, history, parse_initial_value(options.initial_value))
+    if started is None:
+        raise InvalidInput(path, None, "expected registers with --initial-value, got a model that cannot start with that value")
+    result = check_history_file(file, started, history, limits, knows_start=options.initial_value is not None)
     result.account.gaps += get_unread_keys().list_gaps("value")
     if model is not MODELS["transactions"] or result.account.outside:
         return result
     return result._replace(remarks=[ISOLATION], details=result.details | CheckDetails(isolation="strict-serializable"))
 
 
-def check_store_folder(folder: Path, model: Model | None, limits: Limits) -> CheckedTrace:
+def check_store_folder(folder: Path, options: HistoryOptions, limits: Limits) -> CheckedTrace:
     """Check each history of a folder. The result is that of the first violated one, or else of the first undecided one."""
     results: dict[Path, CheckedTrace] = {}
     for path in (histories := find_histories(folder)):
         read = read_json_entries if ".json" in path.suffixes else read_edn_entries
         entries = read(str(path), decode_text(str(path), read_blocks(str(path), limits)))
-        results[path] = check_entries(str(path), entries, model, limits)
+        results[path] = check_entries(str(path), entries, options, limits)
         if results[path].violations:
             break
     path, worst = min(results.items(), key=lambda item: (not item[1].violations, bool(item[1].account.checked)))

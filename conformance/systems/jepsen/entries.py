@@ -17,6 +17,7 @@ from kubeproof.conformance.histories import mutex
 from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Operation
 from kubeproof.conformance.histories.known import MODELS, infer_model
 from kubeproof.conformance.histories.model import Model, format_edn
+from kubeproof.conformance.histories.transactions import STEPS
 from kubeproof.conformance.run.log_lines import strip_colours
 from kubeproof.conformance.run.skipped_lines import UnreadLine, get_skipped_lines
 from kubeproof.conformance.run.unread import get_unread_keys
@@ -131,6 +132,17 @@ def _is_transaction(value: Any) -> bool:
 
 
 # ---- operations
+
+
+def name_transactions(entries: Sequence[Entry]) -> list[Entry]:
+    """Return the entries with the function `txn`, if each invocation has steps such as `[:r key nil]`.
+
+    Some workloads call a transaction `:read` or `:write` if it has only such steps.
+    """
+    invoked = [entry.value for entry in entries if entry.type == "invoke"]
+    if all(_is_transaction(steps) and all(step[0] in STEPS for step in steps) for steps in invoked) and any(invoked):
+        return [entry._replace(function=Keyword("txn")) for entry in entries]
+    return [*entries]
 
 
 def pair_operations(

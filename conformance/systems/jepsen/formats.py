@@ -15,14 +15,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.run.event_lines import extract_whole_events
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, HistoryOptions, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import decode_object, list_unwrappings
 from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.systems.jepsen.store import find_histories
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.histories import Model
     from kubeproof.conformance.systems.jepsen.entries import Entry
 
 _JSON_ENTRY = Signature(("process", "type"), ("type", "f", "value"))
@@ -30,26 +29,26 @@ _ARRAY_OR_INDENTED = re.compile(r"\s*(?:\[\s*[{\]]|\{[^\n]*(?<![}\s])\s*\n\s)")
 
 
 def _check_file(
-    read: Callable[[str, str], Iterator[Entry]], model: Model | None, path: str, blocks: Iterator[bytes], limits: Limits
+    read: Callable[[str, str], Iterator[Entry]], options: HistoryOptions, path: str, blocks: Iterator[bytes], limits: Limits
 ) -> CheckedTrace:
     from kubeproof.conformance.systems.jepsen.check import check_entries
     from kubeproof.conformance.systems.jepsen.entries import decode_text
 
-    return check_entries(path, read(path, decode_text(path, blocks)), model, limits)
+    return check_entries(path, read(path, decode_text(path, blocks)), options, limits)
 
 
 def _make_format(name: str, recognises: Callable[[bytes], bool], read: Any, begins: str, **more: Any) -> WholeFormat:
-    def bind_model(model: Any) -> WholeFormat:
-        return WholeFormat(name, recognises, partial(_check_file, read, model), begins, bind_model, **more)
+    def bind_model(options: HistoryOptions) -> WholeFormat:
+        return WholeFormat(name, recognises, partial(_check_file, read, options), begins, bind_model, **more)
 
-    return bind_model(None)
+    return bind_model(HistoryOptions())
 
 
-def _make_store_format(model: Model | None) -> FolderFormat:
+def _make_store_format(options: HistoryOptions) -> FolderFormat:
     def check(folder: Path, limits: Limits) -> CheckedTrace:
         from kubeproof.conformance.systems.jepsen.check import check_store_folder
 
-        return check_store_folder(folder, model, limits)
+        return check_store_folder(folder, options, limits)
 
     contains = "history.edn (a store of Jepsen or Maelstrom)"
     return FolderFormat(
@@ -117,5 +116,5 @@ FORMATS = (
         '"process" (a history in JSON)',
         recognises_start=_is_json,
     ),
-    _make_store_format(None),
+    _make_store_format(HistoryOptions()),
 )

@@ -6,11 +6,13 @@ that returns `1` after a write of `true` would then pass as linearizable. So ent
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from kubeproof.conformance.histories.model import format_edn
-from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, Set, Symbol
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, Set, Symbol, read
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +23,17 @@ class Literal:
 
     def __repr__(self) -> str:
         return self.text
+
+
+def parse_initial_value(text: str) -> Any:
+    """Return the value of --initial-value. A bare word is a text whose quotes the shell has removed. Raises InvalidInput."""
+    with suppress(NotEdn):
+        match [value for _, value in read(f"({text})")]:
+            case [Symbol() as word]:
+                return str(word)
+            case [value]:
+                return make_exact(value)
+    raise InvalidInput("--initial-value", None, f'expected one value in EDN, such as 0, nil or "a", got {shortened(text)!r}')
 
 
 def make_exact(value: Any) -> Any:

@@ -9,15 +9,17 @@ A checker is imported only when a file needs it.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import combinations
 from typing import Any, Literal
 
 import msgspec
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Citation
-from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, OpenedTrace, Reader, Recording
+from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Link, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.run import RunReader, make_run_format
@@ -31,6 +33,7 @@ FACT_SIGNATURE = Signature(
     ("fact", "node"), ("kubeproof", "version"), others=("term", "vote", "role", "index", "entries", "voters", "write")
 )
 ETCD_RAFT_SIGNATURE = Signature(("event", "tag", "nid"), ("tag", "event", "nid"))
+_NODE = re.compile(rb'"node"\s*:\s*("[^"]*"|\d+)')
 _OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
 
@@ -95,6 +98,14 @@ def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTr
     return _check_facts([Recording(path, blocks)], limits, merges=False)
 
 
+def _relate_facts(recordings: Sequence[Recording], _limits: Limits) -> Iterator[Link]:
+    """Yield the pairs of files that each have the facts of another node. No fact says of which run it is."""
+    nodes = [{node for block in blocks for node in _NODE.findall(block)} for _, blocks in recordings]
+    for (first, one), (second, other) in combinations(enumerate(nodes), 2):
+        if len(one) == len(other) == 1 and one != other:
+            yield Link(first, second, is_certain=False)
+
+
 def is_raft_facts_line(line: bytes) -> bool:
     """Return whether a line is a fact or the version line of `raft-facts`."""
     if b'"fact"' not in line and b'"raft-facts"' not in line:
@@ -124,5 +135,6 @@ FORMATS = (
         FACT_SIGNATURE,
         merge=_check_facts,
         merge_with_skew=_check_facts,
+        relate=_relate_facts,
     ),
 )

@@ -10,6 +10,7 @@ from kubeproof.conformance.histories.judged import (
     LOG_AS_INFO,
     LOG_ONE_TYPE,
 )
+from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Register
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.check.screens import diagnose
@@ -17,7 +18,7 @@ from tests.conformance.check.screens import diagnose
 READ = ("read", "nil", "ok", "3")
 
 
-def check(tmp_path, operations, model=None):
+def check(tmp_path, operations, model=None, initial_value=None):
     """Check operations that follow each other. Each is a function, its argument, its outcome and its result."""
     lines = [
         f"{{:process {process}, :type :{kind}, :f :{function}, :value {value}}}\n"
@@ -25,7 +26,7 @@ def check(tmp_path, operations, model=None):
         for kind, value in (("invoke", sent), (outcome, returned))
     ]
     (tmp_path / "history.edn").write_text("".join(lines))
-    return check_file(str(tmp_path / "history.edn"), None, Limits(), model=model)
+    return check_file(str(tmp_path / "history.edn"), None, Limits(), model=model, initial_value=initial_value)
 
 
 def write(value, outcome="ok", function="write"):
@@ -48,7 +49,7 @@ def write(value, outcome="ok", function="write"):
         ([write(1), READ], [4], LOG_ALL_WRITES),
         ([READ, write(3, "fail")], [2], LOG_ALL_WRITES),
         ([write("[1 3]", "fail"), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
-        ([write(3, "fail"), ("read", "[2 nil]", "ok", "[2 3]")], [4], LOG_ALL_WRITES),
+        ([write(3, "fail"), write("[1 3]"), ("read", "[2 nil]", "ok", "[2 3]")], [6], LOG_ALL_WRITES),
         ([write(3), write(3, "fail"), write(4), READ], [8, 6, 2], ASK_FOR_LINEARIZABLE),
         ([write(3), ("read", "nil", "ok", "nil")], [4, 2], ASK_FOR_LINEARIZABLE),
         ([write("nil", "ok", "acquire")] * 2, [4, 2], CORRECT_LOGGING),
@@ -61,6 +62,37 @@ def test_the_places_and_the_fix_fit_the_origin_of_the_value(tmp_path, operations
     assert ":type :ok" in problem.places[0].quote
     assert problem.fixes[0].what == advice
     assert result.details.line == lines[0] - 1
+
+
+@pytest.mark.parametrize(
+    ("operations", "assumed"),
+    [
+        ([READ], "unknown"),
+        ([READ, write(3)], "violated"),
+        ([("read", "[1 nil]", "ok", "[1 3]"), ("read", "[2 nil]", "ok", "[2 3]")], "unknown"),
+        ([write("[3 4]", "ok", "cas")], "unknown"),
+        ([("txn", "[[:r 1 nil]]", "ok", "[[:r 1 3]]")], "unknown"),
+    ],
+)
+def test_a_register_may_start_with_a_value(tmp_path, operations, assumed):
+    result = check(tmp_path, operations)
+    assert result.verdict == assumed
+    assert "--initial-value 3" in str(diagnose(result).problems)
+    verdicts = [check(tmp_path, operations, initial_value=value).verdict for value in ("3", "nil", "4", "3.0", "[3")]
+    assert verdicts == ["holds", "violated", "violated", "violated", "invalid"]
+
+
+def test_no_initial_value_excuses_a_read_after_a_write(tmp_path):
+    result = check(tmp_path, [write(1), READ])
+    assert result.verdict == "violated"
+    assert "--initial-value" not in str(diagnose(result).problems)
+
+
+@pytest.mark.parametrize("model", [None, MODELS["transactions"]], ids=["inferred", "named"])
+@pytest.mark.parametrize(("value", "verdict"), [("1", "holds"), ("nil", "violated")])
+def test_transactions_may_be_called_reads_and_writes(tmp_path, model, value, verdict):
+    read = "read", "[[:r 1 nil] [:r 2 nil]]", "ok", f"[[:r 1 {value}] [:r 2 nil]]"
+    assert check(tmp_path, [write("[[:w 1 1]]"), read, write("[[:w 2 1]]", function="txn")], model).verdict == verdict
 
 
 def test_an_aborted_read_names_its_key_and_value(tmp_path):

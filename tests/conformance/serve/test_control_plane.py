@@ -271,8 +271,12 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
     pod = {"metadata": {field: metadata[field] for field in ("generateName", "labels", "ownerReferences")}}
     pod["spec"] = cluster.items(REPLICA_SETS)[0]["spec"]["template"]["spec"]
     cluster.handler.handle(named(create(PODS, pod), "kube-controller-manager/replicaset-controller"))
-    assert checked(tmp_path / "run", cluster.run.getvalue()).property == "replicas_not_exceeded"
-    assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=60).verdict is Verdict.HOLDS
+    assumed = checked(tmp_path / "run", cluster.run.getvalue())
+    assert assumed.verdict is Verdict.UNKNOWN
+    lag_s = int(assumed.message.partition("--cache-lag ")[2].partition("s")[0])
+    assert 20 <= lag_s <= 30
+    assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=5).property == "replicas_not_exceeded"
+    assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=lag_s).verdict is Verdict.HOLDS
 
 
 @pytest.mark.long

@@ -89,6 +89,16 @@ class Cache(View):
         self.writes = 0
         """How many writes the sync has sent."""
 
+    def measure_lag(self) -> float:
+        """Return for how long the last sync has lacked the oldest of the omitted versions."""
+        return self.until - min((version.began for _, version in self._omitted), default=self.until)
+
+    def has_stale_response(self) -> bool:
+        """Whether a read from the API server has lacked an old version in the last sync. No lag of a watch causes that."""
+        since = self.until - self.store.settings.lag_s
+        reads = [(reader, version) for reader, version in self._omitted if type(reader) is tuple]
+        return any(reader[0] not in self._rereads and version.ended < since for reader, version in reads)
+
     def note_lack(self, what: str) -> None:
         """Record something that the sync depends on, and that the recording does not have."""
         self.lack = self.lack or what

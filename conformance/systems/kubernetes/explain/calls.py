@@ -86,6 +86,8 @@ class Settings(NamedTuple):
     """How far a cache may usually lag."""
     longest_lag_s: float = 60
     """How far it may lag after a disturbance."""
+    allows_any_lag: bool = False
+    """Whether a write that only a longer lag explains is in doubt. Otherwise it is a violation."""
     disturbances: Sequence[float] = ()
     """The times at which a server or a leader was restarted, paused or cut off."""
     takeovers: Sequence[tuple[float, float]] = ()

@@ -16,6 +16,7 @@ These doubts keep an unexplained write from being a violation:
   `startTime`.
 - The control plane was disturbed in the minute before: an API server restarted or timed out, a leader paused, or a conflict
   revealed a very old cache. A mere change of leader can explain why a write was sent, but not why a field in it is wrong.
+- An older cache than is assumed explains the write, and the user has set no limit to the lag.
 - The conclusion relies on a snapshot that may omit objects.
 - The conclusion relies on an object whose edits a filter may have removed.
 - The write depends on a flag, or on a state inside the controller, that logs do not show.
@@ -28,6 +29,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from itertools import islice, pairwise
+from math import ceil
 from typing import NamedTuple
 
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
@@ -55,6 +57,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_input, is_masked
 from kubeproof.conformance.systems.kubernetes.objects.partial import OWNERS
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.rules.lag import describe_lag
 from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_SETS
 from kubeproof.impl.release import SUPPORTED
 
@@ -69,6 +72,8 @@ LOSSY_SYNCS = 40
 """So many syncs are tried under the assumption that requests were lost."""
 STALLED_SYNCS = 200
 """So many are tried on the caches of stalled watches."""
+LAGGING_WRITES = 100
+"""The searches for an older cache have their own budget, which is that of so many writes."""
 SYNCS_BEFORE_SHORTCUT = 20
 """If so many syncs have not explained a write, its cache may be far behind."""
 REOPENED = 3
@@ -102,6 +107,7 @@ class Explainer:
         self._subject = subject
         self._store = store
         self._budget = budget
+        self._budget_for_lag = Budget(LAGGING_WRITES)
         self._queues: dict[Hashable, list[Call]] = defaultdict(list)
         self._positions: dict[Call, dict[Hashable, int]] = {call: {} for call in calls}
         self._syncs: dict[Hashable, list[list[Call]]] = defaultdict(list)
@@ -136,7 +142,25 @@ class Explainer:
                 deviation = self._prove_fields(call, deviation) or deviation  # Only a field can say why no sync sends it.
             elif not deviation and call in self._assumed:
                 deviation = self._refute(call)
+            if deviation and not deviation.gap and call not in self._explained and (lag_s := self._find_longer_lag(call)):
+                deviation = deviation._replace(gap=Gap(GapKind.UNSETTLED, describe_lag(lag_s)))
             yield call, deviation
+
+    def _find_longer_lag(self, call: Call) -> int:
+        """Return the lag of a cache from within the recording that explains a write, or 0 if none is found."""
+        store = self._store
+        longest_s = call.began - max(store.start, store.calls[0].began)
+        if not store.settings.allows_any_lag or longest_s <= store.settings.lag_s:
+            return 0
+        options = self._list_options(call, longest_s, store.settings.skew_s, is_afterwards=True)
+        for count, (_, _, search) in enumerate(_take_turns(options)):
+            if count >= FREE_SYNCS and not self._budget_for_lag.pay(count, self._subject.cost, is_decisive=True):
+                break
+            # What the recording lacks must not take the place of the older state, unless every cache lacks something.
+            if search.advance() and (call in self._lacks or not search.cache.lack) and not search.cache.has_stale_response():
+                lag_s = search.cache.measure_lag() + max(0, call.began - search.cache.until)
+                return ceil(min(lag_s, longest_s)) if lag_s > store.settings.lag_s else 0
+        return 0
 
     def _prove_fields(self, call: Call, deviation: Deviation) -> Deviation | None:
         """Return a write as a violation, if one of its fields is wrong whatever its gap hides, or as probably wrong."""
@@ -412,12 +436,22 @@ class Explainer:
         return is_recent and all(may_share_sync(earlier, later, store) for earlier, later in pairwise(calls))
 
     def _list_options(
-        self, call: Call, lag_s: float, skew_s: float, store: Store | None = None, *, is_stalled: bool = False
+        self,
+        call: Call,
+        lag_s: float,
+        skew_s: float,
+        store: Store | None = None,
+        *,
+        is_stalled: bool = False,
+        is_afterwards: bool = False,
     ) -> Iterator[_Option]:
+        """Yield the searches for a write. It `is_afterwards` if the later writes already have their syncs."""
         subject = self._subject
         for reopened in range(REOPENED + 1):
             for key in self._positions[call]:
                 syncs = self._syncs[key]
+                if is_afterwards:
+                    syncs = [sync for sync in syncs if sync[0].began <= call.began]
                 kept = len(syncs) - reopened
                 if kept < 0:
                     continue

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.explain.versions import (
     derive_versions,
     make_stand_in,
 )
+from kubeproof.conformance.systems.kubernetes.objects.edges import FIRST_NAMESPACE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.objects.partial import LABELS, OWNERS, Field
 from kubeproof.conformance.systems.kubernetes.objects.sweeps import Sweeps
@@ -348,7 +349,12 @@ class Store:
 
     def has_start(self, scope: Hashable) -> bool:
         """Whether the recording has the creation of a namespace, of the owner with a uid, or of the whole cluster."""
-        return scope in self.created or "kube-system" in self.created or self.settings.is_complete
+        return scope in self.created or self._starts_with_cluster or self.settings.is_complete
+
+    @cached_property
+    def _starts_with_cluster(self) -> bool:
+        namespaces = {call.key.namespace for call in self.calls if call.is_accepted and is_creation(call)}
+        return self.created >= {FIRST_NAMESPACE, *namespaces} - {""}
 
     def is_listed(self, resource: Resource, namespace: str, since: float) -> bool:
         """Whether a snapshot rules out unknown objects in a namespace, or with "" in all, from a time on."""

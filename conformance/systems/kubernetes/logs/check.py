@@ -80,7 +80,8 @@ def check_recordings(
     `allowed_hazards` are the ids in rules/hazards.py that excuse a finding. `announce` gets the findings of the rules before
     a long comparison with the reference, which withdraws none of them. A limit may be raised, or be a gap after some findings.
     """
-    settings = Settings(select_rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
+    rules = select_rules_for_logs() if rules is None else rules
+    settings = Settings(rules, cache_lag_s, scheduler_profiles, allows_any_lag=cache_lag_s is None)
     checker = LogChecker([*map(_make_invariant_rule, invariants)], partial(make_controllers, settings), allowed_hazards)
     components = ComponentLogs()
     sources, dumps = _open_all(recordings, components, limits, has_invariants=bool(invariants))
@@ -121,6 +122,7 @@ def check_recordings(
     if files.have_audit_log:
         result.account.gaps[:0] = find_absences(checker, files)
     result.account.gaps += _list_misspelt_keys()
+    result.account.demands += baseline.list_unused() if baseline else ()
     return result._replace(files=[*files.paths, *components.paths, *[dump.path for dump in dumps]])
 
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.acceptance import select_examples
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, TraceFinding, name_controller
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names, require_known
@@ -93,7 +93,7 @@ def add_explanations(
     else:
         writes = explain_writes(calls, settings, jobs=jobs, check=limits.check, progress=show_count)
     _require_known(custom, writes)
-    deviations = sorted(writes.deviations, key=_rank)
+    deviations = sorted(_allow_for_clocks(writes.deviations, checker.history.clocks.shown_s), key=_rank)
     listed = [_list_write(deviation, files) for deviation in _fold_unread(deviations)[:LISTED]]
     details = result.details | CheckDetails(writes=_count_writes(writes), unexplained_writes=listed)
     needs_snapshot = writes.lacks_start and not settings.lack and not (baseline and baseline.has_dumps)
@@ -101,6 +101,7 @@ def add_explanations(
         details.snapshot_command = COMMAND
     account = Account()
     account.extend(result.account)
+    account.used |= {CACHE_LAG, *map(name_controller, _list_writers(writes))}
     account.gaps += [cite_invalid(EXPLAINED.id, *invalid, files) for invalid in sorted(writes.invalid.items())[:PRINTED]]
     if proven := [_build_violation(deviation, files, settings.edges) for deviation in deviations if not deviation.gap]:
         account.findings += select_examples(proven, KEPT)
@@ -119,6 +120,14 @@ def add_explanations(
     if not proven and not result.violations:
         remarks += _name_deletions(undecided, files)
     return result._replace(account=account, details=details, remarks=remarks)
+
+
+def _allow_for_clocks(deviations: Iterable[Deviation], skew_s: float) -> Iterable[Deviation]:
+    """Return the writes with none as proven if clocks differ, since the logs show only the least such difference."""
+    if skew_s < SKEW_S:
+        return deviations
+    reason = f"no state explains it, but the clocks of the API servers differ by {skew_s:,.1f} s or more: synchronise them"
+    return [each if each.gap else each._replace(gap=Gap(GapKind.UNSETTLED, reason)) for each in deviations]
 
 
 def _rank(deviation: Deviation) -> tuple[bool, bool, bool]:
@@ -209,6 +218,13 @@ def _cite_line(file: str, line: int, files: Sources) -> str:
     return f"{file}:{line}" if files.are_several else f"line {line}"
 
 
+def _list_writers(account: WriteAccount) -> set[str]:
+    """Return each name by which --custom-controller can select a controller that has written."""
+    writers = {controller for controller, _ in account.counts}
+    senders = {subject.sender for subject in SUBJECTS if subject.name in writers and subject.sender}
+    return {*writers, *senders, ALL} if writers else set()
+
+
 def _require_known(custom: Iterable[str], account: WriteAccount) -> None:
     """Raise InvalidInput for the name of a custom controller that neither the reference nor the logs have."""
     known = {ALL, SCHEDULER, *[controller for controller, _ in account.counts]}
@@ -226,11 +242,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
         takeovers += [(before.time, after.time) for tenure in tenures for before, after in tenure.pauses]
     disturbances += [leader.latest for leader in checker.shared.unfenced.values() if leader.lease in COMPONENT_LEASES]
     disturbances += {*checker.controllers.pauses} - {taken for _, taken in takeovers}
-    lack = ""
-    if not checker.history.has_lost_nothing():
-        lack = "the store has lost writes"
-    elif clocks.shown_s >= SKEW_S:
-        lack = "the clocks of the API servers differ"
+    lack = "" if checker.history.has_lost_nothing() else "the store has lost writes"
     settings = Settings(
         disturbances=disturbances, skew_s=clocks.shown_s, lack=lack, custom=custom, live_nodes=checker.context.audited.live_nodes
     )
@@ -244,7 +256,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     settings = settings._replace(filter=checker.controllers.filter)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
-    return settings if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
+    return settings._replace(allows_any_lag=True) if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
 
 
 def _has_rounded_times(context: Context) -> bool:

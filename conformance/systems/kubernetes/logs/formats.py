@@ -14,7 +14,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, LogOptions, Recording, WholeFormat
+from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, Link, LogOptions, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import align_to_lines
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -122,6 +122,12 @@ def _select_parts(starts: Sequence[bytes | None]) -> list[int]:
     return sorted(snapshots | audited | logs) if audited else []
 
 
+def _relate(recordings: Sequence[Recording], limits: Limits) -> Iterator[Link]:
+    from kubeproof.conformance.systems.kubernetes.logs.kinship import relate_logs
+
+    return relate_logs(recordings, limits)
+
+
 def _is_run(line: bytes) -> bool:
     from kubeproof.conformance.systems.kubernetes.logs.readers.runs import is_header
 
@@ -144,6 +150,7 @@ FORMATS = (
         merges_folders=True,
         merge_logs=_check,
         select_parts=_select_parts,
+        relate=_relate,
     ),
     FolderFormat(NAME, _recognises_folder, _check_folder, CONTAINS, merge_logs=_check, takes_damage=True),
 )

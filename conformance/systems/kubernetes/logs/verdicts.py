@@ -17,7 +17,7 @@ from kubeproof.conformance.run.details.check import CheckDetails, Incident, Leas
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace, Recap, TraceFinding, cite_finding
+from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, Recap, TraceFinding, cite_finding, name_profile
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.names import JOINED, join_names
 from kubeproof.conformance.run.verdict import shortened
@@ -137,6 +137,9 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     provider = _recognize_provider(checker)
     counted = (*OF_API_SERVERS, *_list_of_tests(checker))
     is_lag_assumed = any(rule.id in account.checked or rule.id in controllers.unconfirmed for rule in controllers.rules)
+    account.used.update(map(name_profile, controllers.profiles))
+    if is_lag_assumed:
+        account.used.add(CACHE_LAG)
     hazards = [
         PropertyViolation(
             finding.property,

@@ -17,6 +17,8 @@ EMPTYING_S = 60.0
 """The deletion of a collection takes effect from its start, and may last until the default --request-timeout."""
 AT_END = "it may react to a write that was still in flight when the logs ended; add their next lines"
 AT_EXCERPT_END = "these logs have only accepted writes, so they count as an excerpt; if they were cut here, add their next lines"
+FIRST_NAMESPACE = "kube-system"
+"""Logs with its creation start with their cluster, unless they have an object in a namespace whose creation they lack."""
 
 
 class Edges(NamedTuple):

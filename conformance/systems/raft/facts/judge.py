@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import CheckedTrace, Recording, stop_at_rejection
@@ -39,6 +40,8 @@ from kubeproof.conformance.workers.interruptions import make_gap
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.raft.facts.partial import PartialCluster
+
+CLOCK_SKEW = Demand(DemandKind.LIMIT, "--clock-skew", "--clock-skew applies to no fact", "give each fact a `time`, or remove it")
 
 
 def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None = None) -> CheckedTrace:
@@ -90,6 +93,8 @@ def _check_groups(recordings: Sequence[Recording], limits: Limits, *, merges: bo
     if errors:
         raise errors[0]
     total = results[0] if len(results) == 1 else _sum_groups(results)
+    if clock_skew is not None:
+        total.account.demands.append(CLOCK_SKEW)
     return total._replace(remarks=[*total.remarks, *(reader.remark for reader in readers)])
 
 
@@ -167,6 +172,8 @@ class _GroupCheck:
             if node not in cluster.nodes
         ]
         result = self._summarize(cluster, order.count, *gaps[:1])
+        if order.has_times:
+            result.account.used.add(CLOCK_SKEW)
         return result._replace(remarks=[*_list_unchecked_parts(cluster), self._omissions.advise({*result.account.checked})])
 
     def _explain_failure(self, order: Order, failure: Failure) -> CheckedTrace:
@@ -195,6 +202,8 @@ class _GroupCheck:
             assert isinstance(failure.error, WrongEvent)
             return self._reject(cluster, cluster.count, _locate_violation(cluster, failure, failure.error))
         result = self._summarize(cluster, cluster.count, *gaps)
+        if cluster.has_times:
+            result.account.used.add(CLOCK_SKEW)
         return result._replace(remarks=[self._omissions.advise(cluster.checked)])
 
     def _summarize(self, cluster: FactCluster | PartialCluster, count: int, *gaps: Gap) -> CheckedTrace:

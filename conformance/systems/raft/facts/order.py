@@ -71,6 +71,11 @@ class Order:
         self._times: dict[lines.Id, float] = {}
         self._goes_back: tuple[int, lines.Fact] | None = None
 
+    @property
+    def has_times(self) -> bool:
+        """Whether any fact so far has had a time."""
+        return bool(self._times)
+
     def _track_time(self, number: int, fact: lines.Fact) -> float:
         """Return the time of a fact, or else that of the node's previous fact. Remember the first time that goes backwards."""
         last = self._times.get(fact.node, -inf)

@@ -45,6 +45,7 @@ class PartialCluster(PaperCluster):
     def __init__(self, omissions: Omissions, ids: Set[lines.Id], clock: Clock) -> None:
         super().__init__()
         self.count = 0
+        self.has_times = False
         self.ids = ids
         self.nodes: dict[str, Server] = {}
         self._hooks = omissions.hooks
@@ -65,8 +66,9 @@ class PartialCluster(PaperCluster):
         """Check the facts of all files. Raises Failure."""
         self._has_starts &= all(stream.can_repeat for stream in streams)  # A restart may be among the facts that are lost.
         files = [_number_facts(at << LINE_BITS, stream.read_again(), self._clock) for at, stream in enumerate(streams)]
-        for _, self.line, fact in merge(*files):
+        for time, self.line, fact in merge(*files):
             self.count += 1
+            self.has_times = time > -inf
             name = str(fact.node)
             if name not in self.nodes:
                 self.nodes[name] = Server(name, self.empty)

@@ -131,7 +131,8 @@ def mutate(path: Path, lines: Lines, each: int) -> None:
         if other != line["type"]
     ]
     chosen = sample([*edits(lines, kind_of), *other_outcomes], each)
-    counts = outcomes(chosen, verdict_of, [Legal(".*", "the oracle finds an order", has_order)])
+    legal = [Legal(r"\w+ txn \.f altered", "its steps show a transaction"), Legal(".*", "the oracle finds an order", has_order)]
+    counts = outcomes(chosen, verdict_of, legal)
     assert counts["violated"]
     assert not [edit.name for edit in chosen if verdict_of(edit.lines) == "violated" and has_order(edit)]
 

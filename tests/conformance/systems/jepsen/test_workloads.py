@@ -107,7 +107,7 @@ def test_a_store_is_as_bad_as_its_worst_test(tmp_path: Path) -> None:
         (entries(("txn", "[[:r :x nil]]", "ok", '[[:r :x ["a" true]]]')), '[[:r :x ["a" true]]] by process 0'),
         (entries(("txn", "[[:w 1 2]]", "ok", "[[:w 1 3]]")), "of :txn [[:w 1 2]] (line 1), got [[:w 1 3]]"),
         (entries(ACQUIRE, ("txn", "[[:add 1 #{2 b}]]", "info", "nil")), "got :txn [[:add 1 #{2 b}]];"),
-        (entries(("read", "nil", "ok", "{:a [1 nil], :b 2}")), "read() -> {:a [1 nil], :b 2} by process 0"),
+        (entries(("read", "nil", "ok", "{:a [1 nil], :b 2}")), "--initial-value '{:a [1 nil], :b 2}'"),
         (entries(("read", "[0 nil]", "ok", "[0 :a 1]")), "got [0 :a 1]"),
         (entries(ACQUIRE) + '{:process [1 "a"], :type :ok, :f :read}', 'expected a number, got [1 "a"]'),
     ],

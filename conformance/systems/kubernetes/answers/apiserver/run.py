@@ -11,15 +11,18 @@ produces are also checked against the rules of Kubernetes (rules/).
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections.abc import Iterator
+from math import ceil, inf
 from random import Random
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected, TraceFinding
+from kubeproof.conformance.run.format import CannotBeJudged, Conclusion, Named, Rejected, TraceFinding
+from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
@@ -42,7 +45,9 @@ from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingS
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NEEDS_VALUES
 from kubeproof.conformance.systems.kubernetes.objects.fields import parse_epoch_seconds
 from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, load_all_rules, select_rules_with
+from kubeproof.conformance.systems.kubernetes.rules.lag import SPARE_WRITES, describe_lag, find_older_state
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, Mismatch
 from kubeproof.impl.apiserver import messages, storage
@@ -64,7 +69,7 @@ def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = Non
         raise InvalidInput(path, 1, f"options: {error}") from None
     if options.revision > 1:
         raise InvalidInput(path, 1, "options.revision: expected a server that started without objects, not with those of --data")
-    return run, RunChecker(options, LAG_S if cache_lag_s is None else cache_lag_s)
+    return run, RunChecker(options, cache_lag_s)
 
 
 WATCH = messages.Request("GET", "")
@@ -115,13 +120,21 @@ class BrokenRule(Rejected):
 class RunChecker(ComparingChecker):
     """Replays and checks the events in order. `events` counts those that are accepted."""
 
-    def __init__(self, options: Options, lag_s: float) -> None:
+    def __init__(self, options: Options, lag_s: float | None) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
         self._time = options.time
         self._is_of_earlier_release = not options.admin_token_sha256
         self._has_exact_definitions = options.exact_definitions
         access = Access(options.authorization, options.admin_token_sha256)
-        self._lag_s = lag_s
+        self._lag_s = LAG_S if lag_s is None else lag_s
+        self._allows_any_lag = lag_s is None
+        self._times: list[float] = []
+        """When each write was made. Those of the server's start have 0."""
+        self._oldest = 0
+        """The oldest state that the history has."""
+        self._line = 0
+        self._doubts: dict[str, Gap] = {}
+        """By rule, the first write that only a longer lag explains."""
         self._violations: dict[str, str] = {}
         """The first violation of each rule that is not yet reported, as a sentence."""
         self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S), self._note_mismatch)
@@ -133,7 +146,7 @@ class RunChecker(ComparingChecker):
             exact_grace_periods=options.exact_grace_periods,
         )
         self._server = ReportingServer(
-            lambda: self._time, Random(options.seed), self._monitor.add, access=access, settings=settings
+            lambda: self._time, Random(options.seed), self._add_write, access=access, settings=settings
         )
         self._monitor.checked.clear()  # The objects that every cluster has are not in the Run.
         self._requests: dict[int, tuple[int, messages.Request]] = {}
@@ -159,6 +172,7 @@ class RunChecker(ComparingChecker):
 
     def take(self, line: int, event: Event) -> None:
         """Check an event. Raises ResponseMismatch, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
+        self._line = line
         match event:
             case Request():
                 self._send(line, event)
@@ -176,8 +190,35 @@ class RunChecker(ComparingChecker):
         self.has_compared |= isinstance(event, Response | WatchEvent)
         self.events += 1
 
+    def conclude(self) -> Conclusion:
+        """Return the writes that are in doubt."""
+        return Conclusion((), [], [*self._doubts.values()], ())
+
+    def _add_write(self, write: Write) -> None:
+        self._times.append(self._monitor.history.now)
+        self._monitor.add(write)
+
     def _note_mismatch(self, rule: str, mismatch: Mismatch, cause: object) -> None:
-        self._violations.setdefault(rule, describe(mismatch, cause))
+        history = self._monitor.history
+        sentence = describe(mismatch, cause)
+        oldest = max(self._oldest, bisect_right(self._times, 0))
+        older = range(history.observed - 1, oldest - 1, -1) if self._allows_any_lag else ()
+        state = find_older_state(load_all_rules()[rule], cast("Write", cause), history, older)
+        if state is None:
+            self._violations.setdefault(rule, sentence)
+        else:
+            doubt = describe_lag(ceil(history.now - self._times[state]))
+            self._doubts.setdefault(rule, Gap(GapKind.UNSETTLED, f"line {self._line}: {sentence}; {doubt}", (rule,)))
+
+    def _observe_until(self, time: float) -> None:
+        """Assume that all caches have the writes up to a time."""
+        history = self._monitor.history
+        observed = min(bisect_right(self._times, time), history.count - 1)
+        observed = max(observed, history.observed)
+        history.forget_until(-inf, history.count - observed + SPARE_WRITES)
+        self._oldest = history.observed
+        history.observed = history.read = observed
+        history.has_lag = observed > 0
 
     def _report_violation(self, number: int) -> None:
         """Raise a pending rule violation. Compare the response first: if it differs, the writes are not the recorded server's."""
@@ -197,7 +238,7 @@ class RunChecker(ComparingChecker):
         if self._waiting:
             self._resumed = history.now
         elif history.now > self._resumed + self._lag_s:
-            history.forget_until(history.now - self._lag_s - 1)
+            self._observe_until(history.now - self._lag_s - 1)
         try:
             body = b"" if sent.body is UNSET else decode_trace_body(sent.body)
         except ValueError as error:

@@ -51,6 +51,9 @@ def check_inputs(
         else:
             parts.append(_choose_file(path, chain((start,), chunks), limits))
     result = _check_valid_lines(parts, check, probe or check)
+    # The user has named a bundle, and not each of its parts.
+    bundled = {part.path for part in parts if not part.is_chosen}
+    result.account.demands = [demand for demand in result.account.demands if demand.name not in bundled]
     if has_bundle:
         return _account_for_parts(result, parts, splitter, invariants)
     if parts[0].is_snapshot and not result.files:

@@ -20,7 +20,8 @@ from typing import NamedTuple, NoReturn
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has, is_active, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.edges import FIRST_NAMESPACE
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has, is_active, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.partial import Knowledge, guard_fields
 from kubeproof.conformance.systems.kubernetes.objects.states import (
     IN,
@@ -78,6 +79,11 @@ class Reading(Struct, gc=False):
     seeks_excuse: bool = False
     """Whether the write has broken the rule already, so that an assumption can only lead to a doubt."""
 
+    @property
+    def is_certain(self) -> bool:
+        """Whether the logs have all versions and fields that the rule has requested."""
+        return not (self.doubt or self.missing or self.stand_in)
+
 
 class RecordedStore(Store):
     """The store of the objects that logs contain, which notes each query in its `reading`.
@@ -104,6 +110,8 @@ class RecordedStore(Store):
         """The indexes and values of the live objects whose creation is in the logs."""
         self._accounted: defaultdict[str, dict[str, int]] = defaultdict(dict)
         """By kind and by the UID of an older workload, the number of the state since which all its dependents are known."""
+        self._namespaces: set[str] = set()
+        """Those whose creation the logs have, even if they were deleted long ago."""
         self._uncertain: defaultdict[str, dict[Key, float]] = defaultdict(dict)
         """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
         self._unindexed: defaultdict[tuple[str, bool], dict[str, set[str]]] = defaultdict(dict)
@@ -133,6 +141,10 @@ class RecordedStore(Store):
         self._created.add((OF, uid(write.value)))
         if write.kind in _INDEXES:
             self._created.add((_INDEXES[write.kind], name(write.value)))
+        if write.kind == "namespaces":
+            self._namespaces.add(name(write.value))
+        elif namespace(write.value) and namespace(write.value) not in self._namespaces and not self.audited.is_test:
+            self._namespaces.discard(FIRST_NAMESPACE)
         if write.actor in WORKLOADS and _is_first_revision(write.value):
             self._accounted[write.kind][controller(write.value)] = 0
 
@@ -160,7 +172,7 @@ class RecordedStore(Store):
 
     def is_created(self, index: str, value: str) -> bool:
         """Whether the logs have the creation of a namespace, an owner or a node, or that of the cluster."""
-        return (index, value) in self._created or (IN, "kube-system") in self._created
+        return (index, value) in self._created or FIRST_NAMESPACE in self._namespaces
 
     def mark_unknown(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
         """Mark an object as unknown in all states before the one with the number `until`."""
@@ -168,21 +180,22 @@ class RecordedStore(Store):
         if not is_recorded and key not in self.latest[kind] and self._find_scope(kind, key[0]) is None:
             return  # nothing is known of this kind
         self._uncertain[kind][key] = until
-        namespace, own_name = key
+        scope, own_name = key
         if until == inf:
             if is_new or key not in self.latest[kind]:
-                self._unindexed[kind, is_new].setdefault(namespace, set()).add(own_name)
+                self._unindexed[kind, is_new].setdefault(scope, set()).add(own_name)
             return
         self._resolved.append((until, kind, key))
         for unindexed in self._unindexed[kind, True], self._unindexed[kind, False]:
-            if namespace in unindexed:
-                unindexed[namespace].discard(own_name)
-                if not unindexed[namespace]:
-                    del unindexed[namespace]
+            if scope in unindexed:
+                unindexed[scope].discard(own_name)
+                if not unindexed[scope]:
+                    del unindexed[scope]
 
     def mark_all_unknown(self) -> None:
         """Mark as unknown all objects that are known only from audit logs."""
         self._created.clear()
+        self._namespaces.clear()
         self._accounted.clear()
         self.scopes.clear()
         for kind in self.latest.keys() - self.listed:

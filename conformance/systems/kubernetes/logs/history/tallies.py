@@ -4,18 +4,19 @@ For each rule it records which writes were checked, why others were skipped, and
 suspects: logs/rules/controllers.py decides at the end whether the logs were complete enough to prove them.
 
 The rules accept whatever a stale cache justifies, but logs do not show caches. So this module assumes an informer lag
-(`--cache-lag`), and extends it while a leader is paused or after an API server restarts. Its input is only notices
-(notices.py), so it can run in a worker process.
+(`--cache-lag`), and extends it while a leader is paused or after an API server restarts. Unless the user has set that lag, a
+write that a longer one explains is only in doubt. Its input is only notices (notices.py), so it can run in a worker process.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence, Set
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import combinations
-from math import inf
+from math import ceil, inf
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
@@ -30,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMB
 from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
 from kubeproof.conformance.systems.kubernetes.logs.history.ports import MAY_BE_FREED, SHARED_PORTS_FREED, HostPorts
 from kubeproof.conformance.systems.kubernetes.logs.history.screening import describe_invalid, find_misread
-from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, SPARE_WRITES, Timing
+from kubeproof.conformance.systems.kubernetes.logs.history.timing import SKEW_S, Timing
 from kubeproof.conformance.systems.kubernetes.logs.history.webhooks import list_webhooks, undo_webhooks
 from kubeproof.conformance.systems.kubernetes.logs.history.writes import Invalid, WriteReconstructor
 from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
@@ -41,6 +42,7 @@ from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_i
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, NO_REQUEST, SCHEDULER, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.lag import SPARE_WRITES, describe_lag, find_older_state
 from kubeproof.conformance.systems.kubernetes.rules.placement import (
     DEFAULT_SCHEDULER,
     FILTERS,
@@ -117,6 +119,8 @@ class Settings(NamedTuple):
     rules: Sequence[Rule]
     lag_s: float | None = None
     profiles: Sequence[str] = ()
+    allows_any_lag: bool = False
+    """Whether a write that only an older cache justifies is in doubt. Otherwise it breaks its rule."""
 
 
 class Suspect(NamedTuple):
@@ -161,6 +165,8 @@ class Suspect(NamedTuple):
     """The kinds whose writes the logs need not have, because a snapshot shows that those which it has read have had none."""
     steady_since: float = inf
     """A cache from any later time leads to the same result."""
+    searched_s: float = 0.0
+    """How old the oldest state is in which the rule was tried."""
     profile: str = ""
     """The profile with which its scheduler would be right, if no input tells the profiles."""
 
@@ -198,6 +204,8 @@ class Summary(NamedTuple):
     """The place of the first binding, by why it is not held to the scheduler's filters, or by "" if it is."""
     binders: Mapping[str, set[int]] = {}
     """By the name of a scheduler, the actors that have bound its pods."""
+    profiles: Set[str] = frozenset()
+    """The schedulers that pods name."""
 
 
 class Tallies:
@@ -232,6 +240,7 @@ class Tallies:
         self._invalid: dict[str, Invalid] = {}
         self._bindings: dict[str, int] = {}
         self._binders: dict[str, set[int]] = {}
+        self._profiles: set[str] = set()
         self._reporters: set[tuple[str, str]] = set()
         """The clients that have written a status, each with its kind."""
         self._changed: dict[tuple[str, str], float] = {}
@@ -269,7 +278,7 @@ class Tallies:
         for kind, invalid in self._writes.invalid.items():
             for rule in self._checker.about(kind, None, None):
                 self._invalid.setdefault(rule.id, invalid)
-        return Summary(self._tallies, self._writes.completeness, self._invalid, self._bindings, self._binders)
+        return Summary(self._tallies, self._writes.completeness, self._invalid, self._bindings, self._binders, self._profiles)
 
     def _check(self, write: Write, place: int) -> None:
         self._revision = write.revision or self._revision
@@ -284,6 +293,8 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
         if write.kind == "pods":
             self._note_ports(write, place)
+            if self._settings.profiles:
+                self._profiles.add(get_scheduler_name(write.value))
             # Any other request only shows a binding that the logs lack.
             if write.change == BINDS and (
                 write.request is NO_REQUEST or write.request.method == "POST" or self._is_edit_of_known(write)
@@ -550,6 +561,10 @@ class Tallies:
                 webhooks = self._blame_webhooks(rule, write, request.admission)
             except (UnknownEffect, Unrecorded):
                 doubt = f"the logs do not tell what the webhook {' and '.join(list_webhooks(request.admission))} has changed"
+        searched_s = self._compute_current_lag_s()
+        if not (doubt or webhooks) and len(tally.suspects) < MAX_SUSPECTED and (older := self._list_older_states(write)):
+            searched_s = max(searched_s, write.time - self._timing.get_end(older[-1]))
+            doubt = self._try_older_caches(rule, write, older)
         suspects = tally.doubtful if doubt else tally.suspects
         if webhooks:
             suspects = tally.mutated
@@ -593,8 +608,32 @@ class Tallies:
             ],
             unchanged=self._find_unchanged_kinds(read, write.time or inf) - {write.kind},
             steady_since=self._find_last_change(write),
+            searched_s=searched_s,
         )
         suspects.append(suspect)
+
+    def _list_older_states(self, write: Write) -> range:
+        """Return the states to try beyond the assumed lag. A test or a simulation knows how long it delays watches."""
+        if not (self._settings.allows_any_lag and write.time) or self._audited.is_simulated or self._audited.is_test:
+            return range(0)
+        states = self._timing.list_older_states()
+        return states[: bisect_left(states, True, key=lambda state: self._timing.get_end(state) == -inf)]
+
+    def _try_older_caches(self, rule: Rule, write: Write, states: range) -> str:
+        """Return the lag with which a state of the logs justifies a write, as a doubt, or "" if none does."""
+        store = self._store
+        own = store.reading
+
+        def start_reading(state: int) -> None:
+            store.reading = Reading(state, rule.monotone)
+
+        try:
+            state = find_older_state(rule, write, self._cluster, states, start_reading)
+            if state is None or not store.reading.is_certain:
+                return ""
+        finally:
+            store.reading = own
+        return describe_lag(ceil(write.time - self._timing.get_end(state) + SKEW_S))
 
     def _find_unchanged_kinds(self, read: Sequence[Version], time: float) -> set[str]:
         """Return the kinds of which the rule has read only unchanged objects, and cannot have relied on an absence."""

@@ -28,8 +28,6 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKL
 
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
-SPARE_WRITES = 2000
-"""The history keeps this many writes that are older than the lag, for slow syncs."""
 
 
 class _Timed(Struct, gc=False):
@@ -116,6 +114,14 @@ class Timing:
                 if timed and (timed.request.ended if timed.request else timed.time) > time:
                     observed = min(observed, version.number - 1)
         return max(observed, self._oldest), observed >= self._oldest and self._timed[self._oldest].time <= time
+
+    def list_older_states(self) -> range:
+        """Return the numbers of the kept states that all caches are assumed to have left behind, the latest first."""
+        return range(self._history.observed - 1, self._oldest - 1, -1)
+
+    def get_end(self, number: int) -> float:
+        """Return when the write that has ended a state was made, or minus infinity if that was before the logs."""
+        return self._timed[number + 1].time or -inf
 
     def find_in_flight(self, objects: Iterable[Version]) -> list[Version]:
         """Return the inferred writes of some objects that may have taken effect only after the latest write.

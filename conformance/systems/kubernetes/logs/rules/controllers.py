@@ -218,6 +218,11 @@ class Controllers(of_logs.Rule):
         """By rule, the first invalid object that has kept it from checking a write."""
         return self._summary.invalid
 
+    @property
+    def profiles(self) -> Set[str]:
+        """The schedulers that pods name, if the user has named any."""
+        return self._summary.profiles
+
     @cached_property
     def edges(self) -> Edges:
         """Where the audit logs were cut. It may be used only after the last fact."""
@@ -295,7 +300,9 @@ class Controllers(of_logs.Rule):
         elif doubt := self._find_doubt(suspect, former_leaders):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
-            justifies = f"{NOT_STALE}, since no state of the last {suspect.lag_s:.0f} s allows it; --cache-lag sets that time"
+            justifies = (
+                f"{NOT_STALE}, since no state of the last {suspect.searched_s:.0f} s allows it; --cache-lag sets that time"
+            )
             if not suspect.time:
                 justifies = f"{NOT_STALE}, since no earlier state allows it"
             elif suspect.profile:

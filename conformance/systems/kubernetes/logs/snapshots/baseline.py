@@ -18,6 +18,7 @@ from itertools import chain
 from math import inf
 from typing import NamedTuple
 
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Sighting, read_revision
 from kubeproof.conformance.systems.kubernetes.explain.knowledge import SELF_WRITTEN
 from kubeproof.conformance.systems.kubernetes.explain.store import Summary
@@ -187,6 +188,11 @@ class Baseline:
         """Return a remark on the first snapshot that was not used, if there is one."""
         reason = "it shares no object with the audit logs, and may be of another cluster"
         return [f"{path} was not used: {reason}" for path in self.foreign[:1]]
+
+    def list_unused(self) -> list[Demand]:
+        """Return the snapshots that were not used, as demands."""
+        fix = "take a snapshot of the cluster of the logs, or omit it"
+        return [Demand(DemandKind.FILE, path, f"the snapshot {path} has applied to nothing", fix) for path in self.foreign]
 
     def describe_late(self) -> list[str]:
         """Return a remark if the logs end too early for any snapshot to tell which objects there were."""

@@ -178,7 +178,7 @@ def test_a_slow_provider_may_delay_the_deletion_of_a_node(check, ready_s, verdic
         cluster.audit(patch_node("a", status=report(ready)))
     cluster.run_for(ready_s)
     cluster.write(NODE, delete_by_name(NODES.path("", "a")))
-    assert check(cluster.events).verdict is verdict
+    assert check(cluster.events, cache_lag_s=10).verdict is verdict
 
 
 def test_a_load_balancer_may_take_minutes(check):

@@ -102,7 +102,7 @@ def taint_pods(*names):
     return logs
 
 
-@pytest.mark.parametrize(("pause_s", "expected"), [(2, "holds"), (8, "violated")])
+@pytest.mark.parametrize(("pause_s", "expected"), [(2, "holds"), (8, "unknown")])
 def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, expected):
     logs = taint_pods(*"abcdef")
     logs.write("admin", "nodes", "/b", spec={})
@@ -120,7 +120,7 @@ def relabelled(seconds):
 
 
 @pytest.mark.parametrize(
-    ("seconds", "lag_s", "expected"), [(4, None, "holds"), (6, None, "violated"), (6, 8, "holds"), (4, 2, "violated")]
+    ("seconds", "lag_s", "expected"), [(4, None, "holds"), (6, None, "unknown"), (6, 8, "holds"), (4, 2, "violated")]
 )
 def test_a_stale_cache_justifies_a_write_for_the_assumed_lag(seconds, lag_s, expected):
     logs = relabelled(seconds)
@@ -128,7 +128,16 @@ def test_a_stale_cache_justifies_a_write_for_the_assumed_lag(seconds, lag_s, exp
     assert verdict(ended(logs), fast_disks, cache_lag_s=lag_s) == expected
 
 
-@pytest.mark.parametrize(("seconds", "expected"), [(30, "holds"), (70, "violated")])
+@pytest.mark.parametrize("seconds", [8, 300])
+def test_a_write_that_needs_a_longer_lag_is_unknown_with_that_lag(seconds):
+    logs = relabelled(seconds)
+    logs.bind(BINDER, "team/a", "a")
+    [doubt] = check(ended(logs)).details.unconfirmed
+    assert f"--cache-lag {seconds + 1}s" in doubt.evidence[0].what
+    assert [verdict(logs, fast_disks, cache_lag_s=lag_s) for lag_s in (seconds - 1, seconds + 1)] == ["violated", "holds"]
+
+
+@pytest.mark.parametrize(("seconds", "expected"), [(30, "holds"), (70, "unknown")])
 def test_the_cache_of_a_leader_that_has_not_renewed_may_be_older(seconds, expected):
     logs = cluster("a")
     logs.lease(BINDER, LEASE, "one", 100)
@@ -212,7 +221,7 @@ def test_a_user_is_not_held_to_the_rule_of_a_controller():
     assert verdict(ended(logs), two_pods) == "holds"
 
 
-@pytest.mark.parametrize(("pause_s", "expected"), [(2, "violated"), (12, "holds")])
+@pytest.mark.parametrize(("pause_s", "expected"), [(2, "unknown"), (12, "holds")])
 def test_renewals_without_bodies_show_that_a_leader_was_paused(pause_s, expected):
     logs = relabelled(STEP_S)
     for waited_s in 1.5, 1.5, 1.5, pause_s:

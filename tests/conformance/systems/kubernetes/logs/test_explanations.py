@@ -1,7 +1,9 @@
 """`check` on audit logs of the reference, with planted mistakes and gaps, and on those of the real controllers."""
 
 import json
+from datetime import datetime, timedelta
 from functools import cache
+from importlib.resources import files
 
 import pytest
 
@@ -22,6 +24,8 @@ from kubeproof.impl.client.requests import (
     JOBS,
     NAMESPACES,
     NODES,
+    PODS,
+    REPLICA_SETS,
     RESOURCE_QUOTAS,
     SERVICES,
     STATEFUL_SETS,
@@ -58,13 +62,13 @@ def select(events, verb, resource, subresource=""):
     return [event for event in events if event["verb"] == verb and wanted <= event["objectRef"].items()]
 
 
-def plant_image(events):
+def plant_image(events, image="app:1"):
     """Give the last new pod the old image, and return its line."""
     event = select(events, "create", "pods")[-1]
     name = event["responseObject"]["metadata"]["name"]
     later = [other["responseObject"] for other in events if other["objectRef"]["name"] == name and "responseObject" in other]
     for pod in (event["requestObject"], event["responseObject"], *later):
-        pod["spec"]["containers"][0]["image"] = "app:1"
+        pod["spec"]["containers"][0]["image"] = image
     return events.index(event) + 1
 
 
@@ -178,6 +182,53 @@ def test_a_difference_without_consequences_is_unknown(check):
     result = check(events)
     assert result.verdict is Verdict.UNKNOWN
     assert "metadata.annotations.a" in result.message
+
+
+def test_a_write_from_a_very_stale_cache_is_unknown_with_its_lag(check):
+    cluster = AuditedCluster()
+    cluster.create(
+        REPLICA_SETS, "web", replicas=1, selector={"matchLabels": {"app": "web"}}, template=build_template("web", "app:1")
+    )
+    cluster.run_for(20)
+    cluster.change(REPLICA_SETS, "web", replicas=2, template=build_template("web", "app:2"))
+    cluster.run_for(1)
+    cluster.change(REPLICA_SETS, "web", template=build_template("web", "app:3"))
+    cluster.run_for(30)
+    cluster.audit(
+        delete_by_name(PODS.path(NAMESPACE, select(cluster.events, "create", "pods")[0]["responseObject"]["metadata"]["name"]))
+    )
+    cluster.run_for(UNLOGGED_S + 1)
+    cluster.audit(merge(NAMESPACES.path("", NAMESPACE), {"metadata": {"annotations": {"state": "converged"}}}))
+    plant_image(cluster.events, "app:2")
+    result = check(cluster.events)
+    assert result.verdict is Verdict.UNKNOWN
+    lag_s = int(result.message.partition("--cache-lag ")[2].partition("s")[0])
+    assert 30 <= lag_s <= 33
+    assert [check(cluster.events, cache_lag_s=lag).verdict for lag in (10, lag_s)] == ["violated", "holds"]
+    plant_image(cluster.events, "app:4")
+    assert check(cluster.events).verdict is Verdict.VIOLATED
+
+
+@pytest.mark.parametrize(("is_planted", "verdict"), [(True, "unknown"), (False, "holds")])
+def test_different_clocks_let_no_unexplained_write_pass(tmp_path, is_planted, verdict):
+    events = record()
+    if is_planted:
+        plant_image(events)
+    users = [event for event in events if event["userAgent"] == "kubectl"]
+    # Both servers log until the end.
+    events.append(json.loads(json.dumps(events[-1])) | {"auditID": "last", "verb": "get"})
+    for event in users:
+        for key in "requestReceivedTimestamp", "stageTimestamp":
+            event[key] = (datetime.fromisoformat(event[key]) + timedelta(seconds=0.5)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    write_log(tmp_path / "a.log", users)
+    write_log(tmp_path / "b.log", [event for event in events if event not in users])
+    result = check_file(str(tmp_path), None, Limits())
+    assert result.verdict == verdict
+    assert ("clocks of the API servers differ" in result.message) == is_planted
+
+
+def test_an_excerpt_with_the_first_namespace_need_not_have_the_others():
+    assert check_file(str(files("kubeproof") / "conformance/cli/examples/ports/audit.log"), None, Limits())
 
 
 def test_a_custom_controller_gets_only_the_rules(check):

@@ -147,7 +147,7 @@ def test_a_status_tells_whether_all_pods_are_known(first_line, expected):
     assert decide(pad(logs.audit[first_line:]), NEEDED) == expected
 
 
-@pytest.mark.parametrize(("duration_s", "expected"), [(1, "violated"), (2 * STEP_S - 1, "holds")])
+@pytest.mark.parametrize(("duration_s", "expected"), [(1, "unknown"), (2 * STEP_S - 1, "holds")])
 def test_a_slow_batch_stretches_its_sync(duration_s, expected):
     logs = start(2, "a")
     logs.audit[-1]["stageTimestamp"] = time(logs.now + duration_s)
@@ -156,7 +156,7 @@ def test_a_slow_batch_stretches_its_sync(duration_s, expected):
     assert decide(sorted(logs.audit, key=lambda event: event["stageTimestamp"]), SURPLUS) == expected
 
 
-@pytest.mark.parametrize(("duration_s", "expected"), [(1, "violated"), (STEP_S + 1, "holds")])
+@pytest.mark.parametrize(("duration_s", "expected"), [(1, "unknown"), (STEP_S + 1, "holds")])
 def test_a_deletion_in_flight_may_not_have_happened(duration_s, expected):
     logs = start(1, "a")
     scale(logs, 2)

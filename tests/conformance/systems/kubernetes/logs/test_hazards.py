@@ -200,7 +200,7 @@ def share_port(rival_port=80, later=()):
     for name in ["web", "second"] if "binding" in later else ["web"]:
         logs.write("admin", "pods", f"team/{name}", spec=make_spec(80), status={})
         logs.bind(controllers.BINDER, f"team/{name}", "a")
-    return controllers.check(controllers.ended(logs), rules=[ports_are_exclusive])
+    return controllers.check(controllers.ended(logs), rules=[ports_are_exclusive], cache_lag_s=5)
 
 
 def free_shared_port(fits):

@@ -55,11 +55,11 @@ class Server:
         self.events.append(event)
         return stored
 
-    def check(self, folder, unread=None):
+    def check(self, folder, unread=None, **options):
         """The event at the position `unread` is printed as a dict of Python."""
         path = folder / "audit.log"
         path.write_text("".join(f"{event if at == unread else json.dumps(event)}\n" for at, event in enumerate(self.events)))
-        return kubeproof.check(path)
+        return kubeproof.check(path, **options)
 
 
 def list_violated(result):
@@ -119,7 +119,7 @@ def test_an_unread_write_in_another_namespace_may_have_freed_a_port(tmp_path, is
     server.edit("admin", "patch", holder, "metadata", labels={"team": "a"})
     position = len(server.events) - 1
     server.edit(SCHEDULER, "patch", server.create("Pod", "web", "default", spec=spec), "spec", nodeName="node")
-    result = server.check(tmp_path, unread=position if is_unread else None)
+    result = server.check(tmp_path, unread=position if is_unread else None, cache_lag_s=5)
     assert result.properties["ports_are_exclusive"] == ("unknown" if is_unread else "violated")
 
 

@@ -126,7 +126,7 @@ def test_a_pod_with_the_name_of_a_lease_is_no_paused_leader(check):
     logs.write("admin", "pods", "kube-system/kube-scheduler", spec=pod_spec(), status={})
     logs.write("admin", "nodes", "/n", spec=TAINTED, status={})
     logs.now += 20
-    assert check(place(logs, "a"), BOTH).property == "taints_are_tolerated"
+    assert check(place(logs, "a"), BOTH).details.properties["taints_are_tolerated"] == "unknown"
 
 
 @pytest.mark.parametrize(("replicas", "verdict"), [(2, "holds"), (3, "unknown")])

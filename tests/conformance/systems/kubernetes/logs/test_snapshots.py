@@ -277,7 +277,7 @@ def test_no_part_of_any_snapshot_makes_a_part_of_the_log_violated(check, cluster
 def test_a_snapshot_of_another_cluster_is_named_and_not_used(check, cluster):
     text = as_json(cluster.during).replace('"uid": "', '"uid": "0').replace("app:2", "app:9")
     result = check(cluster.events, text)
-    assert result.verdict == "holds"
+    assert result.verdict == "unknown"
     assert "another cluster" in result.message
 
 
@@ -339,8 +339,8 @@ def test_other_paths_stay_apart(tmp_path, cluster, names):
     (tmp_path / "dump").write_text(as_json(cluster.during))
     (tmp_path / "watch").write_text(as_recorded(cluster.during))
     (tmp_path / "other").write_text('{"kubeproof":"run","system":"raft"}\n')
-    assert len(group_paths([str(tmp_path / name) for name in names.split()])) > 1
-    assert len(group_paths([str(tmp_path / name) for name in ("audit", "watch", "dump")])) == 1
+    assert len(group_paths([str(tmp_path / name) for name in names.split()], Limits())) > 1
+    assert len(group_paths([str(tmp_path / name) for name in ("audit", "watch", "dump")], Limits())) == 1
 
 
 def test_a_new_pod_is_not_expected_in_a_snapshot_if_its_binding_ends_first():
@@ -409,8 +409,9 @@ def test_a_folder_of_logs_joins_its_snapshot_and_one_of_histories_does_not(tmp_p
     with zipfile.ZipFile("store.zip", "w") as archive:
         archive.write("store/history.edn")
         archive.writestr("store/results.edn", "{}")
-    assert group_paths(["store", "logs", "raft", "dump"]) == [["store"], ["logs", "dump"], ["raft"]]
-    assert kubeproof.check("logs", "dump", "store", merge=False).verdict == "violated"
+    groups = group_paths(["store", "logs", "raft", "dump"], Limits())
+    assert [group.paths for group in groups] == [["store"], ["logs", "dump"], ["raft"]]
+    assert kubeproof.check("logs", "dump", "store", merge=False).verdict == "unknown"
     assert "got jepsen-store" in kubeproof.check("logs", "dump", "store.zip", merge=False).message
     assert kubeproof.check("logs", "dump", "store").verdict == "invalid"
     assert kubeproof.check("logs", "dump", "store", format_="kubernetes")

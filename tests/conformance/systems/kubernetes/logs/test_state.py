@@ -311,6 +311,7 @@ REMOVES_C = [(59, "removed member c from cluster c1")]
 LEARNS_OF_REMOVAL = "the member has been permanently removed from the cluster"
 FOLLOWER = three(b=loses("b"))["cp-b"]
 UNFINISHED_ELECTIONS = {
+    "a log of one campaign": {"cp-b": campaigns("b", 60, 61)[:1]},
     "a follower's log alone": {"cp-b": FOLLOWER},
     "the leader's log alone": {"cp-a": three(STEPS_DOWN)["cp-a"]},
     "all members": three(STEPS_DOWN, loses("b", 61), loses("c", 62)),

@@ -59,6 +59,12 @@ class View:
         return [line for line in self.lines if _lacks_leader(line) or (self.is_start and "request timed out" in line.error)]
 
     @property
+    def begins_in_campaign(self) -> bool:
+        """Whether the log has only campaigns, and neither a start nor the loss of a leader before them."""
+        kinds = {line.kind for line in self.list_complaints()}
+        return self.is_whole_log and not self.is_start and Kind.ROLE in kinds and Kind.LOSES not in kinds
+
+    @property
     def is_failure(self) -> bool:
         """Whether the member has crashed, or lacks a leader for longer than an ordinary election takes."""
         if self.period.value != Status.LEADERLESS:
@@ -66,13 +72,12 @@ class View:
         complaints = self.list_complaints()
         if not complaints or self.is_bootstrap:
             return False
-        kinds = {line.kind for line in complaints}
-        if self.is_whole_log and not self.is_start and Kind.ROLE in kinds and Kind.LOSES not in kinds:
-            return True  # etcd logs the loss of its leader with the first campaign, so these campaigns began before the log.
-        is_repeated = count_campaigns(complaints) >= FAILED_CAMPAIGNS
+        campaigns = count_campaigns(complaints)
+        if campaigns > 1 and self.begins_in_campaign:
+            return True  # etcd logs the loss of its leader at the end of the first campaign, so that was before the log.
         # Before Raft starts, a member may read its files for long.
         since = next((line for line in self.lines if line.kind is Kind.START), complaints[0])
-        return is_repeated or complaints[-1].last_time - since.time >= LASTING_S
+        return campaigns >= FAILED_CAMPAIGNS or complaints[-1].last_time - since.time >= LASTING_S
 
 
 def follow_member(name: str, lines: Sequence[Entry], leaders: Mapping[int, str]) -> list[View]:
@@ -116,7 +121,7 @@ def find_last_loss(views: Sequence[View]) -> View | None:
     if any(view.is_failure for view in since_leader):
         return None
     leaderless = [view for view in since_leader if view.period.value == Status.LEADERLESS and view not in exiting]
-    losses = [view for view in leaderless if any(line.kind in _OF_LOSSES for line in view.lines)]
+    losses = [view for view in leaderless if view.begins_in_campaign or any(line.kind in _OF_LOSSES for line in view.lines)]
     return replace(losses[-1], period=losses[-1].period._replace(is_open=True)) if losses else None
 
 

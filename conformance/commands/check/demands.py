@@ -1,0 +1,68 @@
+"""What the user of `check` has named beyond one input: files that may be of one cluster, and values for any of them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+
+from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.commands.job import CheckInput, Job
+from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.format import CACHE_LAG, name_controller, name_profile
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.unmet import add_demands
+from kubeproof.conformance.run.verdict import Result, Verdict
+
+MERGEABLE = ("kubernetes", "raft-facts")
+SEVERAL_COUNTERS = "revision_unique"
+"""Logs that share no object, and give one resourceVersion to two, are of different clusters."""
+
+
+def compare_with_candidates(
+    result: Result, own: Sequence[str], candidates: Sequence[str], check_together: Callable[[list[str]], Result]
+) -> Result:
+    """Return a result that passes only if it does not matter whether some other files are of the same cluster."""
+    from kubeproof.conformance.check.grouping import is_pipe
+
+    if not candidates or result.verdict is not Verdict.HOLDS or result.get_details(CheckDetails).format not in MERGEABLE:
+        return result
+    paths = [*candidates, *own]
+    problem = f"{join_names(paths)} were checked separately, because "
+    if any(map(is_pipe, own)):
+        problem += "a pipe cannot be read in advance to tell its cluster"
+    else:
+        together = check_together(paths)
+        if together.verdict is Verdict.VIOLATED and together.property != SEVERAL_COUNTERS:
+            problem += f"they do not show whether they are of one cluster, but together they would violate {together.property}"
+        elif any(gap.depends_on_runner for gap in together.gaps):
+            problem += f"their comparison has not ended: {together.message}"
+        else:
+            return result
+    fix = "add --merge if they are of one cluster, and otherwise check each with a command of its own"
+    return add_demands(result, [Demand(DemandKind.FILE, own[-1], problem, fix)])
+
+
+def add_shared_demands(jobs: Sequence[Job], options: CheckOptions) -> list[Job]:
+    """Return jobs of which the last passes only if each named controller, profile and lag applies to some input."""
+    unmet = [*_list_demands(options)]
+    if not unmet:
+        return [*jobs]
+
+    def judge(check: CheckInput, is_last: bool, subject: str, limits: Limits) -> Result:
+        result = check(subject, limits)
+        # An input that has failed may not have been read to its end.
+        unmet[:] = [demand for demand in unmet if demand not in result.used and result.verdict is Verdict.HOLDS]
+        return add_demands(result, unmet) if is_last else result
+
+    return [
+        job._replace(judge=partial(judge, job.judge, job is jobs[-1]), is_local=True, fingerprint=lambda: None) for job in jobs
+    ]
+
+
+def _list_demands(options: CheckOptions) -> Iterator[Demand]:
+    if options.cache_lag is not None and options.spec is None:  # A specification that checks no write does not hold.
+        yield CACHE_LAG
+    yield from map(name_controller, options.custom_controllers)
+    yield from map(name_profile, options.scheduler_profiles)

@@ -1,0 +1,119 @@
+"""Tells which of the logs on a command line are of one cluster, from the objects, the ids of etcd and the times in them.
+
+Logs are of one cluster if they share such a name and a time. The name alone does not prove it: etcd derives its ids from its
+flags, so a cluster that is set up again has the same, and two excerpts of one audit log would hide the writes between them.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from itertools import chain, combinations
+from math import inf
+from pathlib import Path
+
+from kubeproof.conformance.run.folders import find_root, is_folder
+from kubeproof.conformance.run.format import Incomplete, Link, Recording
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import align_to_lines
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Splitter
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_audit_event, starts_with_events
+
+ROTATION_S = 3
+"""A log that starts so soon after another has ended continues it. A leader renews its Lease every 2 s."""
+NEAR_S = 60
+"""Logs that are further apart show nothing together that they do not show alone."""
+_UID = re.compile(rb'uid[\\": ]+([0-9a-f-]{36})')
+_AUDIT_ID = re.compile(rb'auditID[\\": ]+([\w-]+)')
+_TIMES = [re.compile(key + rb'[\\": ]+(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)[.\d]*Z') for key in (b"stageTimestamp", b'"timestamp')]
+"""The second is that of GKE."""
+_ETCD_ID = re.compile(r"[0-9a-f]{12,16}")
+
+
+@dataclass(slots=True)
+class _Marks:
+    """What one input says about its cluster."""
+
+    uids: set[bytes] = field(default_factory=set)
+    ids: set[str] = field(default_factory=set)
+    """Those of etcd's clusters and members."""
+    clusters: set[str] = field(default_factory=set)
+    first_events: set[Hashable] = field(default_factory=set)
+    """Inputs that share one are versions of one recording, and not its parts."""
+    start: float = inf
+    end: float = -inf
+    """It has no span unless it has times with a year and a zone."""
+
+    def read_events(self, blocks: Iterable[bytes]) -> None:
+        """Read an audit log or a watch, without decoding its JSON."""
+        for number, block in enumerate(blocks):
+            if number == 0:
+                self.first_events.update(_AUDIT_ID.findall(block)[:1])
+            self.uids.update(_UID.findall(block))
+            if times := _TIMES[0].findall(block) or _TIMES[1].findall(block):
+                with suppress(ValueError):
+                    self._extend(
+                        *[datetime.fromisoformat(pick(times).decode()).replace(tzinfo=UTC).timestamp() for pick in (min, max)]
+                    )
+
+    def read_entries(self, entries: Sequence[Entry]) -> None:
+        """Take the lines of one component."""
+        self.first_events.update((entry.time, entry.member) for entry in entries[:1] if entry.member)
+        for entry in entries:
+            self.ids.update(filter(_ETCD_ID.fullmatch, (entry.member, entry.other)))
+            if entry.kind is Kind.CLUSTER and entry.other:
+                self.clusters.add(entry.other)
+            if entry.has_zone and entry.has_year:
+                self._extend(entry.time, entry.last_time)
+
+    def _extend(self, start: float, end: float) -> None:
+        self.start = min(self.start, start)
+        self.end = max(self.end, end)
+
+
+def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Link]:
+    """Yield the pairs of inputs that are of one cluster, or may be."""
+    marks = [_read_marks(recording, limits) for recording in recordings]
+    for (first, one), (second, other) in combinations(enumerate(marks), 2):
+        if one.first_events & other.first_events:
+            continue
+        shares_name = not (one.uids.isdisjoint(other.uids) and one.ids.isdisjoint(other.ids))
+        apart_s = max(one.start - other.end, other.start - one.end)
+        if shares_name and apart_s <= ROTATION_S:
+            yield Link(first, second, is_certain=True)
+        elif _may_be_related(one, other, apart_s, shares_name=shares_name):
+            yield Link(first, second, is_certain=False)
+
+
+def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: bool) -> bool:
+    if one.clusters and other.clusters:
+        return not one.clusters.isdisjoint(other.clusters)  # Two leaders of one term may be elected at any times.
+    if apart_s < inf:
+        return apart_s <= NEAR_S
+    return shares_name or not (one.uids and other.uids)
+
+
+def _read_marks(recording: Recording, limits: Limits) -> _Marks:
+    marks = _Marks()
+    components = ComponentLogs()
+    parts: Iterable[Recording] = [recording]
+    if is_folder(Path(recording.path)):
+        parts = (Recording(part.path, part.read()) for part in Splitter(limits).split_folder(find_root(Path(recording.path))))
+    for path, chunks in parts:
+        with suppress(InvalidInput, Incomplete):  # Its check reports that.
+            start = next(chunks, b"")
+            blocks = align_to_lines(chain([start], chunks), path, limits)
+            if starts_with_events(start) or find_audit_event(start) >= 0:
+                marks.read_events(blocks)
+            else:
+                components.read(path, blocks)
+    for log in components.finish(None):
+        marks.read_entries(log.lines)
+    return marks

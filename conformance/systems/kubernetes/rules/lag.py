@@ -1,0 +1,58 @@
+"""Tells whether an unusually stale cache explains a write that breaks a rule. Kubernetes sets no limit to the lag of a watch."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.rules.checker import is_violated
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
+
+SPARE_WRITES = 2000
+"""A history of a trace keeps this many writes that are older than the assumed lag, for slow syncs and stale caches."""
+FRESH_FROM_CACHE = frozenset(
+    {"namespaces_are_open", "evicted_for_a_taint", "ordinals_start_in_order", "only_surplus_is_deleted", "data_is_retained"}
+)
+"""These rules expect fresh states of actors that only read a cache. Those of the others are responses, which no lag changes."""
+WITHOUT_CACHE = frozenset({"pods_end_first"})
+"""The earlier versions that these accept are those that the API server has read within the request."""
+
+
+def find_older_state(
+    rule: Rule, write: Write, history: History, states: Sequence[int], prepare: Callable[[int], None] = lambda _state: None
+) -> int | None:
+    """Return the first of some ever older states from which on the latest write may keep a rule, or None.
+
+    `prepare` gets the state before each run of the rule. Its last call is for the returned one.
+    """
+    usual = history.observed, history.read
+
+    def may_keep(state: int) -> bool:
+        prepare(state)
+        history.observed = state
+        if rule.id in FRESH_FROM_CACHE:
+            history.read = state
+        with suppress(Unrecorded):
+            return not is_violated(rule.holds(write, history))
+        return True
+
+    if rule.id in WITHOUT_CACHE:
+        return None
+    try:
+        # A rule accepts what any state since the observed one justifies, so an older one can only add to that.
+        found = bisect_left(states, True, key=may_keep)
+        return states[found] if found < len(states) and may_keep(states[found]) else None
+    finally:
+        history.observed, history.read = usual
+
+
+def describe_lag(lag_s: int) -> str:
+    """Return the doubt about such a write, with both ways to settle it."""
+    return (
+        f"only a cache that lags by {lag_s} s explains this write; "
+        f"give --cache-lag {lag_s}s if yours may lag so far, or a shorter time to rule that out"
+    )

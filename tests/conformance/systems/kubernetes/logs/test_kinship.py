@@ -1,0 +1,117 @@
+"""Files that are named one by one are checked together if they are of one cluster, and only then."""
+
+import json
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.check.grouping import group_paths
+from kubeproof.conformance.run.limits import Limits
+from tests.commands import run
+
+START = datetime(2026, 3, 1, 10, tzinfo=UTC)
+UID = "0a1b2c3d-0000-4000-8000-00000000000"
+
+
+def format_time(seconds):
+    return (START + timedelta(seconds=seconds)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+
+
+def make_etcd_log(member, term=2, cluster="9ddc6cf006df346c", at=0):
+    """Return the log of a member that wins a term."""
+    member = str(member) * 16
+    lines = [{"msg": f"{member} became {role} at term {term}"} for role in ("candidate", "leader")]
+    if cluster:
+        lines.insert(0, {"msg": "starting local member", "local-member-id": member, "cluster-id": cluster})
+    return "".join(
+        json.dumps({"level": "info", "ts": format_time(at + step / 10), "caller": "raft/raft.go:1"} | line) + "\n"
+        for step, line in enumerate(lines)
+    )
+
+
+def make_audit_log(*writes, uid=1):
+    """Return updates of one ConfigMap, each as its time, the version that it expects, and the version that it makes."""
+
+    def make_object(version):
+        metadata = {"name": f"c{uid}", "namespace": "shop", "uid": f"{UID}{uid}", "resourceVersion": str(version)}
+        return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"n": str(version)}}
+
+    events = [
+        {
+            "auditID": f"{uid}-{made}",
+            "stage": "ResponseComplete",
+            "verb": "update",
+            "requestURI": f"/api/v1/namespaces/shop/configmaps/c{uid}",
+            "user": {"username": "admin"},
+            "objectRef": {"resource": "configmaps", "namespace": "shop", "name": f"c{uid}", "apiVersion": "v1"},
+            "responseStatus": {"code": 200},
+            "requestObject": make_object(expected),
+            "responseObject": make_object(made),
+            "requestReceivedTimestamp": format_time(at),
+            "stageTimestamp": format_time(at + 0.01),
+        }
+        for at, expected, made in writes
+    ]
+    return "".join(json.dumps(event) + "\n" for event in events)
+
+
+def make_facts(node, term):
+    facts = [{"fact": "start", "voters": [node]}, {"fact": "vote", "term": term, "vote": node}]
+    facts.append({"fact": "role", "role": "leader", "term": term})
+    return "".join(json.dumps({"node": node} | fact) + "\n" for fact in facts)
+
+
+FIRST = make_audit_log((0, 9, 10), (1, 10, 11))
+CASES = {
+    "two leaders": (make_etcd_log(1), make_etcd_log(2), True, "violated"),
+    "two terms": (make_etcd_log(1), make_etcd_log(2, term=3, at=2), True, "holds"),
+    "two clusters": (make_etcd_log(1), make_etcd_log(2, cluster="1234567890abcdef"), False, "holds"),
+    "a cluster that may have been set up again": (make_etcd_log(1), make_etcd_log(2, at=9000), False, "unknown"),
+    "a lost update": (FIRST, make_audit_log((2, 10, 12), (3, 12, 13)), True, "violated"),
+    "a rotation": (FIRST, make_audit_log((2, 11, 12), (3, 12, 13)), True, "holds"),
+    "a lost update after a pause": (FIRST, make_audit_log((30, 10, 12), (31, 12, 13)), False, "unknown"),
+    "excerpts": (FIRST, make_audit_log((900, 10, 12), (901, 12, 13)), False, "holds"),
+    "two stores at one time": (FIRST, make_audit_log((0, 9, 10), (1, 10, 11), uid=2), False, "holds"),
+    "two nodes of Raft that each lead alone": (make_facts("a", 1), make_facts("b", 1), False, "unknown"),
+    "two runs of one node": (make_facts("a", 1), make_facts("a", 2), False, "holds"),
+    "a copy": (FIRST, FIRST, False, "holds"),
+}
+
+
+def save(folder, *texts):
+    paths = [folder / f"{number}.log" for number in range(len(texts))]
+    for path, text in zip(paths, texts, strict=True):
+        path.write_text(text)
+    return [*map(str, paths)]
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_named_logs_are_joined_by_their_content(tmp_path, case):
+    first, second, is_joined, verdict = CASES[case]
+    paths = save(tmp_path, first, second)
+    assert all(kubeproof.check(path, jobs=1) for path in paths)
+    assert (len(group_paths(paths, Limits())) == 1) == is_joined
+    result = kubeproof.check(*paths, merge=False, jobs=1)
+    assert result.verdict == verdict
+    assert ("add --merge" in result.message) == (verdict == "unknown")
+
+
+def test_folders_of_one_cluster_are_joined(tmp_path):
+    for member in 1, 2:
+        (tmp_path / f"node-{member}").mkdir()
+        save(tmp_path / f"node-{member}", make_etcd_log(member))
+    assert kubeproof.check(tmp_path / "node-1", tmp_path / "node-2", merge=False).property == "election_safety"
+
+
+def test_a_configuration_joins_its_logs(tmp_path):
+    save(tmp_path, make_etcd_log(1), make_etcd_log(2))
+    (tmp_path / "kubeproof.toml").write_text('check = ["*.log"]')
+    assert run(["verify", "--jobs", "1"], tmp_path).returncode == 1
+
+
+def test_a_pipe_beside_a_log_does_not_pass(tmp_path):
+    [path] = save(tmp_path, make_etcd_log(1))
+    done = run(["check", "-", path], tmp_path, stdin=make_etcd_log(2))
+    assert done.returncode == 2
+    assert "--merge" in done.stdout
