@@ -40,7 +40,7 @@ def _list_values(settings: Settings, applications: Sequence[Application], limits
     charts = [
         ValueUses(chart, each.namespace or settings.namespace, each.store, limits)
         for each in applications
-        for chart in _list_charts(each)
+        for chart in each.list_charts()
     ]
     # The result of an application that cannot be rendered says so, and its chart may use any value.
     has_unseen = any(each.error and (each.owner or each.is_of_helmfile) for each in applications)
@@ -69,17 +69,13 @@ def _may_hold(charts: Sequence[ValueUses], question: Callable[[ValueUses], bool]
 def _list_tools(settings: Settings, applications: Sequence[Application], limits: Limits) -> Iterator[tuple[Demand, bool]]:
     has_errors = any(each.error for each in applications)
     for folder in settings.charts:
-        is_wanted = any(_is_remote(chart) for each in applications for chart in _list_charts(each))
+        is_wanted = any(_is_remote(chart) for each in applications for chart in each.list_charts())
         problem = f"--charts {folder} is no folder" if is_wanted else f"no application needs a remote chart of --charts {folder}"
         # The advice for a missing chart creates the folder.
         yield Demand(DemandKind.FILE, folder, problem), has_errors or (is_wanted and os.path.isdir(folder))
     if settings.helm:
         is_used = bool(settings.command) or has_errors or any(_may_come_from_helm(each, limits) for each in applications)
         yield Demand(DemandKind.VALUE, "--helm", "--helm is given, but Helm deploys no application", NAME_A_CHART), is_used
-
-
-def _list_charts(application: Application) -> list[Chart]:
-    return [*dict.fromkeys(filter(None, [application.chart, *application.deployed_charts]))]
 
 
 def _is_remote(chart: Chart) -> bool:

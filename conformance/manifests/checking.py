@@ -34,6 +34,7 @@ from kubeproof.conformance.manifests.events import parse_event, resolve_aliases
 from kubeproof.conformance.manifests.explorer import Explorer
 from kubeproof.conformance.manifests.fields.release_names import shows_guessed_release
 from kubeproof.conformance.manifests.helm_upgrades import find_looked_up_sizes, find_undefined_kinds, look_up_deployed
+from kubeproof.conformance.manifests.hidden_values import read_discreetly
 from kubeproof.conformance.manifests.incidents.changed_lines import point_at_changes
 from kubeproof.conformance.manifests.incidents.placeholders import Guesses
 from kubeproof.conformance.manifests.incidents.results import (
@@ -294,7 +295,10 @@ def _read_versions(check: _Check, application: Application, old: Application | N
     """Read an application. In a pull request, its old errors are set aside. Raises InvalidInput and LimitReached."""
 
     def read(settings: Settings, new: Application, old: Application | None) -> Inputs:
-        return read_application(settings, limits, check.invariants, check.accepted, new, old, needs_workload=check.base is None)
+        own = partial(
+            read_application, settings, limits, check.invariants, check.accepted, new, old, needs_workload=check.base is None
+        )
+        return read_discreetly(own, filter(None, [new, old]), limits)
 
     if check.base:
         return read_change(read, Proposal(application, old, check.settings, limits, check.accepted), check.base.folder)

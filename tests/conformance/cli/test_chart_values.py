@@ -106,7 +106,7 @@ def test_a_value_decides_the_verdict_and_reaches_no_output():
         (f"a=b,{SECRET}", "expected KEY=VALUE"),
         (f"refused={SECRET}", "too weak: ***"),
         (f"encoded={SECRET}", "too weak"),
-        (f"raw=*{SECRET}", "run `helm template`"),
+        (f"raw=*{SECRET}", "read it with `helm template`"),
         (f"on=true,raw={SECRET}", "needs a host"),
     ],
 )
@@ -121,6 +121,14 @@ def test_an_error_quotes_no_value_in_any_form(value, problem):
     code, said = check("web", "--set", value)
     assert (code, problem in said) == (3, True)
     assert not any(form in said.lower() for form in (SECRET[:7], b64encode(SECRET.encode()).decode().lower()))
+
+
+@pytest.mark.parametrize(("key", "code"), [("replicas", 3), ("host", 1)])
+def test_a_rejected_field_is_not_quoted_with_a_value(key, code):
+    ingress = "apiVersion: networking.k8s.io/v1\nkind: Ingress\nmetadata: {name: web}\nspec: {rules: [{host: {{ upper . }} }]}"
+    write_chart({"templates/ingress.yaml": f"{{{{ with .Values.host }}}}{ingress}{{{{ end }}}}"})
+    actual, said = check("web", "--set", f"{key}={SECRET * 9}", "--json")
+    assert (actual, "***" in said, SECRET in said.lower()) == (code, True, False), said
 
 
 def test_the_rest_of_a_password_is_not_named_as_an_unused_key():

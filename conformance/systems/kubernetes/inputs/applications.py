@@ -200,6 +200,10 @@ class Application:
             part_of=self.name,
         )
 
+    def list_charts(self) -> list[Chart]:
+        """Return the charts from which its objects or its owner come."""
+        return [*dict.fromkeys(filter(None, [self.chart, *self.deployed_charts]))]
+
     def list_sources(self) -> list[Path]:
         """Return the files and folders on which its objects depend."""
         paths = [*self.sources, *map(Path, self.files)]

@@ -23,6 +23,7 @@ ASSIGNMENT = re.compile(r"((?:\\.|[^\\=,])+)=(\{(?:\\.|[^\\}])*\}|(?:\\.|[^\\,])
 FIELD = re.compile(r"(?:\\.|[^\\.\[])+", re.DOTALL)
 PUBLIC = re.compile(r"true|false|null|\d{0,2}", re.IGNORECASE)
 """The values that keep no secret, and that often decide which templates are rendered."""
+HIDDEN = "***"
 MASKED_TEXT = "kubeproofmask"
 MASKED_NUMBER = 987
 MASKS = re.compile(rf"{MASKED_TEXT}|\b{MASKED_NUMBER}\b")

@@ -285,8 +285,8 @@ def _quote_error(error: FailedRun, assigned: Sequence[Assignment], run: Callable
         run(masked)
     except FailedRun as other:
         if TEMPLATE.findall(other.complaint)[:1] == templates:
-            return assignments.MASKS.sub("***", other.args[2])
-    return "it fails with a value of --set or --set-string, which its error may contain, so run `helm template` to read that"
+            return assignments.MASKS.sub(assignments.HIDDEN, other.args[2])
+    return "it fails with a value of --set or --set-string; its error may contain that value, so read it with `helm template`"
 
 
 def _explain_failed_chart(

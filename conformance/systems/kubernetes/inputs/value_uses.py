@@ -60,7 +60,8 @@ class ValueUses:
 
     def suggest_key(self, key: Key) -> str:
         """Return ", did you mean ...?" with the chart's keys that resemble one, or "" if it has none."""
-        return suggest_similar(".".join(key), sorted(".".join(other) for other in self._mentions.declared - {key}))
+        others = [other for other in self._mentions.declared if other != key[: len(other)]]
+        return suggest_similar(".".join(key), sorted(map(".".join, others)))
 
     @cached_property
     def _mentions(self) -> Mentions:
