@@ -89,7 +89,7 @@ def verify(
 
     FILE is a file or a folder with manifests, a Helm chart, a kustomization, or - for standard input. No cluster is needed.
     The invariants in kubeproof.toml apply to these files, too. To choose the events or the nodes, or to give an invariant on
-    the command line, use `kubeproof manifests`.
+    the command line, use `kubeproof manifests`. A trace that kubeproof has saved gets the verdict of `kubeproof check`.
 
     Without FILE, it runs every check in kubeproof.toml, or in the table [tool.kubeproof] of pyproject.toml. `kubeproof init`
     writes that configuration. It is looked for in the named or the current folder, and from there up to the top of the

@@ -19,7 +19,7 @@ OPERATIONS_MAX = 10_000
 COPIED_MAX = 3 * 1024 * 1024
 """The bytes that all `copy` operations of a patch may add, as each can double the object (apiserver, pkg/server/config.go)."""
 REJECTED = "the server rejected our request due to an error in our request"
-STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"')
+STRING = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"')
 INDEX = re.compile(r"[+-]?[0-9]+")
 
 
