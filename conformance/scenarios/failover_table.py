@@ -89,7 +89,7 @@ class Table:
         self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings, has_pairs=has_pairs)}
         """The cells by the subjects of their results."""
         self._has_one_row = len({cell.workload for cell in self.cells.values()}) == 1
-        self._reject_idle(scenario)
+        self._reject_idle(scenario, has_pairs=has_pairs)
 
     def explore_cell(self, subject: str, limits: Limits) -> Result:
         """Explore one cell. Its result has the `workload` and the `fault`."""
@@ -115,11 +115,13 @@ class Table:
     def _list_settings(self, cell: Cell) -> tuple[str, ...]:
         return *SMALLER.get(cell.workload, ()), *self.settings, *cell.settings
 
-    def _reject_idle(self, scenario: Scenario) -> None:
-        """Raise InvalidInput for a setting or a forbidden hazard that no cell can use."""
+    def _reject_idle(self, scenario: Scenario, *, has_pairs: bool) -> None:
+        """Raise InvalidInput for an option, a setting or a forbidden hazard that no cell can use."""
         singles = [self._list_settings(cell) for cell in self.cells.values() if not cell.pair]
         if stated := {*list_stated(self.name, self.settings)} - {"workload", "release"}:
             reject_idle_settings(scenario, stated, [load(self.name, settings) for settings in singles])
+        if has_pairs and len(singles) == len(self.cells):
+            raise InvalidInput("--pairs", None, "expected a kind of fault that --pairs can combine with another")
         for hazard in self._how.forbids:
             if not any(hazard in self._select_forbidden(settings).forbids for settings in singles):
                 problem = f"no workload and fault of this table has the hazard {hazard}: select others, or search your own files"

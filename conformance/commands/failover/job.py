@@ -86,7 +86,7 @@ def tabulate_or_search(
         if options.pairs or not has_only_workloads(paths, limits):
             raise
     if options.seeds != DEFAULTS.seeds:
-        raise reject_option("--seeds", "expected the files of a control plane: these have only workloads, which are searched")
+        raise reject_option("--seeds", "expected a control plane with --seeds: these files have only workloads")
     execution.tell(ONLY_WORKLOADS)
     return [job.run(limits) for job in _make_search_jobs(structs.replace(options, files=[*paths]), execution)]
 

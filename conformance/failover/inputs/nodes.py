@@ -7,7 +7,7 @@ the labels that the pods select. If a file gives such a label to some nodes, tha
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.plane import Plane
@@ -17,7 +17,9 @@ from kubeproof.conformance.failover.inputs.records import BUNDLED, ENDPOINT, KUB
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.nodes import parse_size
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -26,6 +28,16 @@ ROLE = CONTROL_PLANE_ROLES[0]
 OF_RANCHER = ("k3s", "rke2")
 """Their servers have no taint unless `node-taint` gives them one, and the label of their role has the value `true`."""
 PLACING = ("nodeSelector", "affinity", "topologySpreadConstraints")
+
+
+def require_valid_nodes(given: Description) -> None:
+    """Raise InvalidKey for a wrong size or taint in a description, even if it has no workload that would need them."""
+    try:
+        parse_size(given.node_size)
+    except InvalidInput as error:
+        raise reject_key(("node-size",), error.args[2]) from None
+    for name in given.machines:
+        _read_taints(given, name)
 
 
 def replace_nodes(objects: Sequence[Json], given: Description, plane: Plane) -> tuple[Json, ...]:
@@ -37,7 +49,7 @@ def replace_nodes(objects: Sequence[Json], given: Description, plane: Plane) -> 
             continue
         node = copy_node(model, host)
         labels = node["metadata"]["labels"]
-        taints = [*_read_taints(given, host.name)]
+        taints = _read_taints(given, host.name)
         if any(plane.get(host.name, component) for component in BUNDLED):
             labels[ROLE] = "true" if plane.version.distribution in OF_RANCHER else ""
             if not _is_schedulable(given, plane) and all(taint["key"] != ROLE for taint in taints):
@@ -61,13 +73,15 @@ def _is_schedulable(given: Description, plane: Plane) -> bool:
     return plane.version.distribution in OF_RANCHER or not plane.workers
 
 
-def _read_taints(given: Description, name: str) -> Iterator[Json]:
+def _read_taints(given: Description, name: str) -> list[Json]:
+    taints = []
     for text in given.machines[name].taints:
         found = TAINT.fullmatch(text)
         if not found:
             raise reject_key(("machines", name, "taints"), "expected KEY=VALUE:EFFECT, such as dedicated=gpu:NoSchedule")
         key, value, effect = found.groups()
-        yield {"key": key, "effect": effect} | ({"value": value} if value else {})
+        taints.append({"key": key, "effect": effect} | ({"value": value} if value else {}))
+    return taints
 
 
 def describe_default_taint(given: Description, plane: Plane) -> list[str]:

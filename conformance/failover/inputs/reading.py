@@ -28,6 +28,7 @@ from kubeproof.conformance.failover.inputs.nodes import (
     list_unplaced_labels,
     note_unknown_zones,
     replace_nodes,
+    require_valid_nodes,
 )
 from kubeproof.conformance.failover.inputs.parsing import open_text, parse_documents
 from kubeproof.conformance.failover.inputs.plane import API_WRITES, Plane
@@ -143,6 +144,7 @@ def open_files(paths: Sequence[str], limits: Limits, *, name: str) -> Files:
         reject_unsupported(written)
         given = convert(written.value, Description)
         _require_files(written)
+        require_valid_nodes(given)
         for path in given.sources:
             texts += open_texts(os.path.join(os.path.dirname(written.origin.file), path), limits)
         texts = _drop_repeated(texts, written.within)
@@ -419,7 +421,7 @@ def load_workloads(paths: Sequence[str], choice: ReleaseChoice, limits: Limits) 
         if not path.endswith(".tgz") and is_balancer_file(open_text(path, limits)):
             raise InvalidInput(path, None, "expected workloads, got the file of a balancer: name it in `from`")
     applications = find_applications(paths, limits) if paths else []
-    files = [file for application in applications for file in application.aim_at(choice).render(limits, None, None)]
+    files = [file for application in applications for file in application.aim_at(choice, limits).render(limits, None, None)]
     return [Loaded(str(file), tuple(read_manifests([file], limits))) for file in files]
 
 
@@ -447,8 +449,6 @@ def read_workloads(
             release=release,
         )
     except InvalidInput as error:
-        if error.args[0] == "--node-size":
-            raise reject_key(("node-size",), error.args[2]) from None
         if error.args[0] == "--nodes":
             raise reject_key(("workloads",), "expected no Nodes here: name their files in `from`") from None
         raise

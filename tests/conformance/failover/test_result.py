@@ -355,7 +355,8 @@ def test_an_invariant_counts_the_pod_on_the_dead_node(tmp_path, most, verdict):
     ],
 )
 def test_what_was_not_checked_does_not_hold(tmp_path, keys, reason):
-    [result] = check_failover([write(tmp_path, **{"failures": ["machine"]} | keys)], Limits(), seeds=0)
+    results = check_failover([write(tmp_path, **{"failures": ["machine"]} | keys)], Limits(), seeds=0)
+    [result] = [result for result in results if result.verdict != "holds"]
     assert result.verdict == "unknown"
     assert reason in result.message
 

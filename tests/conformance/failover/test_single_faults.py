@@ -24,7 +24,6 @@ from tests.conformance.failover.clusters import (
     MANAGER,
     SCHEDULER,
     check,
-    check_spec,
     diagnose,
     make_zones,
     read,
@@ -142,18 +141,47 @@ def test_a_simulation_confirms_the_outage_and_its_fix(tmp_path, path, recovers):
 @pytest.mark.parametrize("keys", [{"endpoint": TCP}, {"node-endpoint": "local"}])
 def test_a_forbidden_hazard_fails_the_check(tmp_path, keys):
     path = write(tmp_path, zones=THREE, **keys)
-    assert has_passed(kubeproof.failover(path, seeds=0, forbid=["long_outage"]))
+    assert has_passed(kubeproof.failover(path, seeds=0))
     assert "violated" in [outcome.verdict for outcome in kubeproof.failover(path, seeds=0, forbid=["stuck_clients"])]
 
 
-def test_a_lasting_fault_exceeds_a_limit_as_a_hazard_unless_that_is_forbidden(tmp_path):
-    spec = read(tmp_path, zones=THREE, endpoint=KEEPING, require={"api-writes": 60})
-    results = check_spec(spec)
-    [problem] = list_problems(results)
-    assert has_passed(results)
-    assert (problem.ids, problem.fixes[0].is_tested) == (("long_outage",), True)
-    [failure] = [failure for failure in spec.list_failures(1) if failure.name == "etcd on cp-1 stays down"]
-    assert Checker(replace(spec, forbidden=frozenset(problem.ids)), 1, Limits()).check("cluster", failure).verdict == "violated"
+@pytest.mark.parametrize(
+    ("keys", "row"),
+    [
+        ({"endpoint": KEEPING, "require": {"api-writes": 60}}, MEMBER_LOSS),
+        ({"endpoint": TCP, "require": {"api-writes": "1h"}}, "etcd on cp-1 hangs"),
+        ({"require": {"two-leaders": 0}}, f"{SCHEDULER} on cp-1 is cut off"),
+    ],
+)
+def test_a_limit_applies_to_the_lasting_faults(tmp_path, keys, row):
+    spec = read(tmp_path, zones=THREE, **keys)
+    [failure] = [failure for failure in spec.list_failures(1) if failure.name == row]
+    result = Checker(spec, 1, Limits()).check("cluster", failure)
+    assert result.verdict != "holds"
+    assert [excess.hazard for excess in result.details.excesses if excess.property in keys["require"]] == [""]
+
+
+@pytest.mark.parametrize(
+    ("keys", "forbid", "unmet"),
+    [
+        ({"require": {"api-writes": 60}}, ["long_outage"], []),
+        ({}, ["long_outage", "stuck_clients"], ["long_outage", "stuck_clients"]),
+        ({"failures": ["process_loss"]}, ["stuck_clients"], []),
+        ({"require": {"pods-replaced": 60}}, [], ["pods-replaced"]),
+        ({"require": {"leader": 60, "two-leaders": 9}, "failures": ["node_loss"]}, [], ["leader", "two-leaders"]),
+        ({"require": {"leader": 60}, "failures": ["node_loss"], "operators": {"billing": {"replicas": 2}}}, [], []),
+        (
+            {"require": {"billing": 60}, "operators": {"billing": {}}, "story": [{"crash": f"leader {SCHEDULER}"}]},
+            [],
+            ["billing"],
+        ),
+    ],
+)
+def test_a_limit_or_a_forbidden_hazard_needs_a_failure_that_tests_it(tmp_path, keys, forbid, unmet):
+    path = write(tmp_path, **{"zones": THREE, "failures": ["machine_loss"], **keys})
+    results = check_failover([path], Limits(), seeds=0, forbid=forbid)
+    assert [demand.name for result in results for demand in result.unmet] == unmet
+    assert has_passed(results) == (not unmet)
 
 
 def test_a_kind_that_the_user_lists_is_no_hazard_and_the_others_are_named_as_untried(tmp_path):

@@ -68,7 +68,7 @@ def generate_nodes(wanted: Nodes, objects: Sequence[Found]) -> tuple[list[Found]
     of_volumes = _find_selections([*_list_volume_requirements(objects)])
     host_keys = [*dict.fromkeys([HOSTNAME, *[key for selection in of_volumes for key in selection if _is_host(key)]])]
     zones = wanted.zones or min(max(ZONES, _count_named(of_volumes, _is_zone)), wanted.number or NODES_MAX)
-    size = _compute_ample_size(demands) | _parse_size(wanted.size)
+    size = _compute_ample_size(demands) | parse_size(wanted.size)
 
     def count_needed(own: Sequence[_Demand], *, has_preferences: bool = False) -> int:
         return max(_count_exclusive_pods(own, has_preferences=has_preferences), _pack(own, size) if wanted.size else 1)
@@ -158,7 +158,8 @@ def _make_pod(workload: Found, template: Object) -> PodInfo:
 # ---- how many, and how large
 
 
-def _parse_size(text: str | None) -> dict[str, str]:
+def parse_size(text: str | None) -> dict[str, str]:
+    """Return the resources in a text such as cpu=4,memory=16Gi. Raises InvalidInput."""
     if text is None:
         return {}
     size: dict[str, str] = {}
