@@ -85,8 +85,9 @@ def test_a_check_is_a_gap_exactly_if_the_real_server_fails_it(server, tmp_path, 
     with start_control_plane(1, Limits(), {"authorization-mode": "RBAC", "client-ca-file": "client.crt", **flags}) as plane:
         address = f"127.0.0.1:{plane.client.pool.port}"
         for name, (check, options) in OF_HAPROXY.items():
+            lines = check.replace("TOKEN", plane.client.token)
             texts[name] = (
-                f"listen kube-apiserver\n  bind 127.0.0.1:{find_free_ports(1)[0]}\n  {check.replace('TOKEN', plane.client.token)}\n"
+                f"listen kube-apiserver\n  bind 127.0.0.1:{find_free_ports(1)[0]}\n  {lines}\n"
                 f"  server one {address} check check-ssl verify none inter {TIMEOUT_S:.0f}s {options}\n"
             )
             passed[name] = passes_haproxy(texts[name])
