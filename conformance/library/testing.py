@@ -17,6 +17,8 @@ from kubeproof.conformance.histories import UNKNOWN, Operation
 from kubeproof.conformance.histories.model import KeyValue
 from kubeproof.conformance.library.spec_machine import spec_machine
 from kubeproof.conformance.library.store_requests import KEY_VALUE_REQUEST, REQUEST
+from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.systems.raft.simulation.simulate import simulate
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.requests import Request, Response
@@ -25,10 +27,20 @@ __all__ = ["clusters", "histories", "spec_machine", "store_machine", "store_requ
 
 
 def clusters(nodes_max: int = 5, events_max: int = 2_000) -> st.SearchStrategy[dict[str, Any]]:
-    """Arguments for `kubeproof.simulate`: a number of members, a seed, and faults of the environment."""
+    """Arguments for `kubeproof.simulate`: a number of members, a seed, and faults that this run injects."""
     faults = st.lists(st.sampled_from(sorted(ENVIRONMENT_FAULTS)), unique=True)
     sizes = {"nodes": st.integers(1, nodes_max), "events": st.integers(1, events_max)}
-    return st.fixed_dictionaries({**sizes, "seed": st.integers(0, 2**32), "faults": faults})
+    return st.fixed_dictionaries({**sizes, "seed": st.integers(0, 2**32), "faults": faults}).map(_omit_idle_faults)
+
+
+def _omit_idle_faults(cluster: dict[str, Any]) -> dict[str, Any]:
+    """Return a cluster without the faults to which its run does not come, since these would make it `unknown`."""
+    result = simulate("raft", **cluster)
+    idle = {demand.name for demand in result.unmet}
+    injected = result.get_details(SimulationDetails).environment or {}
+    faults = [name for name in cluster["faults"] if injected[name] and name not in idle]
+    # Each fault changes the run, and so the times of the others.
+    return cluster if faults == cluster["faults"] else _omit_idle_faults(cluster | {"faults": faults})
 
 
 def store_requests(*, with_leases: bool = False) -> st.SearchStrategy[Request]:

@@ -10,7 +10,6 @@ from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.unmet import report_unmet
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.models.logic.hypotheses import Version
 
 RELEASE = Demand(
     DemandKind.VALUE,
@@ -36,10 +35,10 @@ def append_unmet(options: ProveOptions, pending: Iterable[Result]) -> Iterator[R
 
 def _list_unused(options: ProveOptions, proofs: Sequence[ProofDetails]) -> Iterator[Demand]:
     if options.release is not None:
-        fixes = [Version.parse(fix) for proof in proofs for each in proof.hypotheses or () for fix in each.fixed_in or ()]
+        fixes = [fix for proof in proofs for each in proof.hypotheses or () for fix in each.fixed_in or ()]
         etcd = read_etcd_release(options.release)
         # A release of Kubernetes comes with one of etcd.
-        if not any(etcd is None or fix.product == etcd.product for fix in fixes):
+        if not any(etcd is None or fix.startswith(etcd.product) for fix in fixes):
             yield RELEASE
     if options.second_opinion and not any(proof.confirmed for proof in proofs):
         yield SECOND_OPINION

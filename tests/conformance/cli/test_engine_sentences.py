@@ -37,7 +37,7 @@ def test_a_false_property_names_its_elements_and_not_its_variables():
 
 def test_a_bug_that_all_seeds_miss_counts_once():
     lines = tell("simulate", "raft", "--bug", "vote_not_stored", "--events", 10, "--seeds", 2, "--jobs", 1)
-    assert lines[-1].startswith("passed with 1 missed bug (")
+    assert lines[-1].startswith("FAILED: 1 missed bug (")
 
 
 def test_many_seeds_say_once_what_holds():

@@ -140,10 +140,10 @@ def test_walks_check_the_initial_state_and_say_what_is_lacking() -> None:
 
 
 def test_only_without_dropped_steps_something_cannot_happen() -> None:
-    fields = "always=(SMALL,), observable=(FIVE,), budgets={'c': 2}, bounds={'top': 3}"
+    fields = "always=(SMALL,), observable=(FIVE,), bounds={'top': 3}"
     free = explored(fields=fields)
     assert (free.details["bounds"], "cannot happen: five" in text(free)) == ({}, True)
-    by_budget = explored(fields=fields, events='[Event("count", costs="c")]')
+    by_budget = explored(fields=fields + ", budgets={'c': 2}", events='[Event("count", costs="c")]')
     assert by_budget.details["bounds"] == {"c": {"value": 2, "dropped": 1, "is_size": False}}
     assert "not reachable within c=2: five" in text(by_budget)
     assert "steps left out by the search: 1 beyond the bound c=2; to explore more, raise c" in text(by_budget)

@@ -15,6 +15,7 @@ size:
   clients: 2
 expected: holds
 """
+VIOLATED = OWN.replace("holds", "violated")
 
 
 def written(folder: Path, text: str | bytes) -> str:
@@ -55,9 +56,9 @@ def written(folder: Path, text: str | bytes) -> str:
         (OWN + "bugs: [no_fencing]\n", ":6: bugs: expected none for the system register"),
         (OWN + "faults: [no_fencing]\n", ":6: bugs: expected none for the system register"),
         (OWN + "node: python my_raft.py\n", ":6: node: expected one of reference, "),
-        (OWN + "bug: {control: {masters: 1}}\n", ":6: bug.control.masters: expected one of servers, clients"),
-        (OWN + "bug: {control: {servers: true}}\n", ":6: bug.control.servers: expected a number, got True"),
-        (OWN + "bug: {refused_by: {paxos: prepare}}\n", ":6: bug.refused_by.paxos: expected one of raft, "),
+        (VIOLATED + "bug: {control: {masters: 1}}\n", ":6: bug.control.masters: expected one of servers, clients"),
+        (VIOLATED + "bug: {control: {servers: true}}\n", ":6: bug.control.servers: expected a number, got True"),
+        (VIOLATED + "bug: {refused_by: {paxos: prepare}}\n", ":6: bug.refused_by.paxos: expected one of raft, "),
         (OWN + "distinct:\n- {size: {client: 3}, states: 1}\n", ":7: distinct[0].size.client: expected one of servers, clients"),
         (OWN + "distinct:\n- {size: {}}\n", ":7: distinct[0]: expected the key states, there is none"),
     ],
@@ -111,7 +112,7 @@ def test_hostile_files_are_rejected(tmp_path: Path, text: str | bytes, problem: 
     "text",
     [
         "# clients read & write; all * of them\n" + OWN,
-        OWN + "property: 'reads & writes * all'\n",
+        VIOLATED + "property: 'reads & writes * all'\n",
         OWN.replace("\n", "\r\n"),
         b"\xef\xbb\xbf" + OWN.encode(),
         OWN.encode("utf-16"),
