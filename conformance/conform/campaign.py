@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.excuses.scene import Scene, identify_release
+from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
 from kubeproof.conformance.conform.scripts import SCRIPT_FLAGS
 from kubeproof.conformance.conform.survey import select_for_survey
 from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
@@ -30,8 +31,9 @@ from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.record import Record, find_witness
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
+from kubeproof.conformance.operators.harness.scripts import load_script
 from kubeproof.conformance.operators.hazards import ExpectedViolation, collect_conditions
-from kubeproof.conformance.operators.ledger import Case, Entry, Pass, Status
+from kubeproof.conformance.operators.ledger import DECIDED, Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
@@ -73,6 +75,7 @@ class ComponentCampaign(Campaign):
         self.subject = subject
         hazards = select_hazards(plan, subject.component)
         self.hazards = {name: hazard for name, hazard in hazards.items() if name not in subject.forbidden}
+        self._conditions = list_hazard_conditions(plan, subject.component)
         self.expected = {name: entry for name, entry in plan.hazards.items() if name not in subject.forbidden}
         """The user's own hazards."""
         self.bugs: dict[str, Excuse[Scene]] = {}
@@ -89,7 +92,7 @@ class ComponentCampaign(Campaign):
 
     def build_replay_command(self, case: Case, *forbidden: str) -> list[str]:
         """Return the words of the command that runs one test again, and counts these hazards as violations."""
-        subject = self.subject._replace(forbidden=self.subject.forbidden.union(forbidden))
+        subject = self.subject._replace(forbidden=frozenset((*self._list_provoked(case), *forbidden)))
         plan = f"./{self.name}" if self.name.startswith("-") else self.name
         return build_replay_command(subject, self.options, [plan, "--replay", str(case)])
 
@@ -109,7 +112,19 @@ class ComponentCampaign(Campaign):
             if name in load_all_rules():
                 account.gaps.append(Gap(GapKind.UNREAD, f"{name} was not checked: {reason}", (name,)))
         account.extend(self._account_for_cuts())
+        for entry in self.ledger.list_with_status(*DECIDED):
+            account.used.update(map(demand_hazard, self._list_provoked(entry.case)))
         return account
+
+    def _list_provoked(self, case: Case) -> list[str]:
+        """Return the forbidden hazards that a test can provoke."""
+        checked = {*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *self.checked_rules}
+        has_races = bool(self.plan.script) or not all(step.rests for step in self.plan.steps)
+        return [
+            name
+            for name in self.subject.forbidden & checked
+            if can_provoke(self._conditions.get(name, ["always"]), case.faults, has_races=has_races)
+        ]
 
     def list_hazards(self) -> Iterator[KnownHazard]:
         """Yield the known hazards that have occurred, each with its simplest test."""
@@ -240,6 +255,18 @@ def select_hazards(plan: Plan, component: Component) -> dict[str, Excuse[Scene]]
         if path.resolve() == Path(plan.file).resolve():
             hazards += HAZARDS_BY_PLAN.get(name, ())
     return {hazard.id: hazard for hazard in hazards if hazard.id not in plan.hazards}
+
+
+def list_hazard_conditions(plan: Plan, component: Component) -> dict[str, list[str]]:
+    """Return each name that `--forbid` takes for a plan, with the conditions under which it is a hazard."""
+    names = [invariant.name for invariant in plan.invariants if not invariant.is_eventual]
+    conditions = {name: ["always"] for name in names}
+    conditions |= {name: list_conditions(hazard) for name, hazard in select_hazards(plan, component).items()}
+    conditions |= {name: sorted(entry.when) for name, entry in plan.hazards.items()}
+    names = [violated for bug in select_bugs(plan) for violated in bug.properties]
+    if plan.script:
+        names += [rule.id for rule in load_script(plan.script).hazards if rule.id not in conditions]
+    return conditions | {name: ["always"] for name in names}
 
 
 def select_bugs(plan: Plan) -> Sequence[Excuse[Scene]]:

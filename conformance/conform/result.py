@@ -8,21 +8,22 @@ Kubernetes does not guarantee it.
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from dataclasses import replace
 
-from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, select_bugs, select_hazards
+from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, list_hazard_conditions
 from kubeproof.conformance.conform.components import Component, find_shipped, find_version
+from kubeproof.conformance.conform.forbidding import demand_hazard
 from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.scripts import make_script_plan
 from kubeproof.conformance.conform.versions import Unsupported
-from kubeproof.conformance.operators.harness.scripts import load_script
 from kubeproof.conformance.operators.ledger import DECIDED, Entry
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import run_campaign
 from kubeproof.conformance.run.decision import report_gap
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.details.campaign import (
     ComponentDetails,
     FaultRow,
@@ -59,18 +60,14 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
     return choice.mark(replace(result, subject=name, details=details))
 
 
-def require_hazards(names: Iterable[str], plans: Iterable[str], component: Component) -> None:
-    """Raise InvalidInput unless each name is a hazard of some plan. A plan that cannot be read gets a result of its own."""
-    known: list[str] = []
+def demand_hazards(names: Collection[str], plans: Iterable[str], component: Component) -> list[Demand]:
+    """Return the demands of `--forbid`. Raises InvalidInput unless each name is a hazard of some plan."""
+    known: dict[str, list[str]] = {}
     for name in plans:
-        with suppress(InvalidInput):
-            plan = _read(name, component)
-            known += [*select_hazards(plan, component), *plan.hazards]
-            known += [invariant.name for invariant in plan.invariants if not invariant.is_eventual]
-            known += [violated for bug in select_bugs(plan) for violated in bug.properties]
-            if plan.script:
-                known += [rule.id for rule in load_script(plan.script).hazards]
-    require_known("--forbid", names, dict.fromkeys(known))
+        with suppress(InvalidInput):  # A plan that cannot be read gets a result of its own.
+            known = list_hazard_conditions(_read(name, component), component) | known
+    require_known("--forbid", names, known)
+    return [demand_hazard(name, known[name]) for name in names]
 
 
 def _read(name: str, component: Component) -> Plan:

@@ -27,6 +27,7 @@ from pathlib import Path
 from zlib import crc32
 
 from kubeproof.conformance.operators.dead_ends import explain_dead_end
+from kubeproof.conformance.operators.demands import demand_stub
 from kubeproof.conformance.operators.effects import Effect, identify
 from kubeproof.conformance.operators.harness.inputs import (
     CUTS,
@@ -51,7 +52,7 @@ from kubeproof.conformance.operators.leadership import (
     plan_eviction,
     plan_handovers,
 )
-from kubeproof.conformance.operators.ledger import NO_FAULT, TRIES, Case, Entry, Failure, Ledger, Pass, Status
+from kubeproof.conformance.operators.ledger import TRIES, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
@@ -60,6 +61,7 @@ from kubeproof.conformance.operators.properties import IRREVERSIBLE, NEVER_CALLE
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.details.campaign import DesignCoverage, KnownHazard
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
@@ -162,6 +164,7 @@ class Campaign(ABC):
         """The tests in which a standby has taken part."""
         self.handover_warnings: dict[str, None] = {}
         """What the tests with several replicas or a refused event have noted, and the runs without faults have not."""
+        self.used_stubs: set[Demand] = set()
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._served_webhooks: set[Webhook] = set()
@@ -200,7 +203,7 @@ class Campaign(ABC):
             self.stopped_by = f"{self.operator.title} writes nothing in these steps: add one that it acts on"
         elif self._is_stopped_by_doubts():
             self.stopped_by = IN_DOUBT
-        elif not (self.options.replay or "").startswith(NO_FAULT):
+        elif self.options.replay not in (str(Case((), order)) for order in self.orders):
             cases = self._list_cases(by_order)
             # The user's selection has no part in this, so that `--replay` runs a test as its campaign did.
             self._lasting_lags = choose_lasting_lags(cases)
@@ -428,7 +431,8 @@ class Campaign(ABC):
             if is_single:  # A pair is derived from the test of its first fault, so "A + B (order)" selects "A (order)" here.
                 name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", name, count=1, flags=re.DOTALL)
             found = [case for case in cases if str(case) == name]
-            problem = f"no such fault applies to this operator and plan: {name!r}{suggest_similar(name, map(str, cases))}"
+            hint = suggest_similar(name, map(str, (*self.ledger.entries, *cases)))
+            problem = f"no such fault applies to this operator and plan: {name!r}{hint}"
         if not found and (is_single or replay):
             raise InvalidInput("--only" if only else "--replay", None, problem)
         return found
@@ -571,6 +575,7 @@ class Campaign(ABC):
                 self.handover_warnings |= {warning: None for warning in outcome.record.warnings if warning not in usual}
             for gap in outcome.record.gaps:
                 self.gaps.setdefault((gap.kind, gap.properties), gap)
+            self.used_stubs.update(map(demand_stub, outcome.record.dialled_stubs))
             self._served_webhooks |= outcome.record.served_webhooks
             self._unserved_webhooks |= outcome.record.unserved_webhooks
             self.processor_s += outcome.record.processor_s

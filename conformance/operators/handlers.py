@@ -17,10 +17,10 @@ from kubeproof.conformance.operators.evidence import is_bookkeeping
 from kubeproof.conformance.operators.harness.record import OPERATOR, HandlerRun, Record, RecordedWrite
 from kubeproof.conformance.operators.kopf_notes import read_progress
 from kubeproof.conformance.operators.properties import KEEPS_FAILING
-from kubeproof.conformance.operators.reconciles import HOW_TO_PROVIDE, concerns, is_gone, is_overdue
+from kubeproof.conformance.operators.reconciles import HOW_TO_WAIT, concerns, is_gone, is_overdue
 from kubeproof.conformance.run.verdict import shortened
 
-ADVICE = f"correct the handler; {HOW_TO_PROVIDE}; if a later retry succeeds, set --patience above its delay"
+ADVICE = f"correct the handler; {HOW_TO_WAIT}"
 
 
 def find_failing_handlers(record: Record) -> Iterator[tuple[str, Effect]]:

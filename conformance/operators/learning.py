@@ -93,7 +93,7 @@ class OperatorCampaign(Campaign):
             words += ["--patience", f"{options.patience_s:g}"]
         if self.operator.named_release:
             words += ["--release", self.operator.named_release]
-        if self.options.upgrade_from:
+        if any(fault.kind == "upgrade" for fault in case.faults):
             words += ["--upgrade-from", shlex.join(self.options.upgrade_from)]
         return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
 

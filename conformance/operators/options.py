@@ -70,5 +70,8 @@ class Options(NamedTuple):
             raise InvalidInput("jobs", None, f"expected at least 1, got {self.jobs}")
         if self.upgrade_from and not shutil.which(self.upgrade_from[0]):
             raise InvalidInput("--upgrade-from", None, f"expected an executable, got {self.upgrade_from[0]!r}")
+        for flag, value in {"--service-account": self.service_account, "--replay": self.replay}.items():
+            if value == "":  # An unset variable in a script must not select the default.
+                raise InvalidInput(flag, None, "expected a name, got an empty one")
         if self.only and self.replay:
             raise InvalidInput("replay", None, "expected the name of a test, or a pattern of names, not both")

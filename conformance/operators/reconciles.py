@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from math import inf
 
 from kubeproof.conformance.operators.effects import Effect, make_effect
 from kubeproof.conformance.operators.evidence import FAILURES_MIN, drop_numbers, list_active_steps
@@ -39,6 +40,7 @@ UNKNOWN_KIND = re.compile(r'no matches for kind \\?"(\w+)')
 NOT_STARTED = "if kind is a CRD, it should be installed before calling Start"
 """controller-runtime logs this while a watch waits for its kind. The controller then reconciles nothing (source.Kind)."""
 HOW_TO_PROVIDE = "if the operator misses an object, create that in an earlier step of the plan, or add it to `setup`"
+HOW_TO_WAIT = f"{HOW_TO_PROVIDE}; if a later retry succeeds, raise --patience"
 HOW_TO_DEFINE = "add the CustomResourceDefinition of that kind to `setup` in the plan"
 
 
@@ -58,7 +60,8 @@ def find_failing_reconciles(record: Record) -> Iterator[tuple[str, Effect]]:
             message = f"{reconcile} still fails at the end of step {step}: {shortened(record.conceal(error.text))}"
             # The text and the name may have random parts, which must not change the id.
             effect = make_effect(KEEPS_FAILING, [f"reconcile {error.controller}"], message, step)
-            yield error.text, effect._replace(advice=HOW_TO_DEFINE if UNKNOWN_KIND.search(error.text) else HOW_TO_PROVIDE)
+            advice = HOW_TO_WAIT if error.is_silent_until_retry or 0 < (error.delay_s or 0) < inf else HOW_TO_PROVIDE
+            yield error.text, effect._replace(advice=HOW_TO_DEFINE if UNKNOWN_KIND.search(error.text) else advice)
 
 
 def find_unstarted_controllers(record: Record) -> Iterator[Effect]:

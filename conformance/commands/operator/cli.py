@@ -30,14 +30,16 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configuration import HERE, read_project
 from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.commands.operator.job import make_jobs
+from kubeproof.conformance.commands.operator.job import configure_campaign, make_jobs
 from kubeproof.conformance.commands.operator.options import OperatorOptions
+from kubeproof.conformance.operators.demands import PAIRS, UPGRADE, list_campaign_demands
 from kubeproof.conformance.operators.options import PATIENCE_S, split_command
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from kubeproof.conformance.run.demands import Demand
     from kubeproof.conformance.workers.cluster import Cluster
 
 
@@ -122,12 +124,16 @@ def operator(groups: tuple[str, ...], execution: Execution, report: Report, **va
         if not options.command:
             return 0
     project = read_project(HERE)
+    waived: set[Demand] = set()
     if not options.command:
+        if options.only or options.replay:  # They select among the tests that the configuration asks for.
+            waived = {PAIRS, UPGRADE}.difference(list_campaign_demands(configure_campaign(options, execution)))
         given = {name: getattr(options, name) for name, value in values.items() if value not in (None, ()) and value is not False}
         if click.get_current_context().params["faults"] == 1:
             given |= {"pairs": False, "faults": 1}
         options = structs.replace(_find_entry(options.plan, project.operators if project else ()), **given)
-    return report.run_all(*make_jobs(options, execution, project.release if project else read_configured_release([options.plan])))
+    release = project.release if project else read_configured_release([options.plan])
+    return report.run_all(*make_jobs(options, execution, release, waived))
 
 
 def _find_entry(plan: str, entries: Sequence[OperatorOptions]) -> OperatorOptions:

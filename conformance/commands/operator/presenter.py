@@ -62,10 +62,10 @@ class OperatorPresenter(Presenter[CampaignDetails]):
         further = [doubt.sentence.removeprefix(WITHOUT_FAULT) for doubt in others]
         why = (*(f"also, {sentence}" for sentence in further), *(gap.reason for gap in gaps if not gap.doubts))
         advice = next((doubt.fixes for doubt in doubts if doubt.fixes), ())
-        options = " ".join(f"--accept {doubt.accept}" for doubt in doubts)
-        accept = f"if this is intended, record that in the plan with {options}"
+        options = " ".join(f"--accept {doubt.accept}" for doubt in doubts if doubt.accept)
+        accept = [f"if this is intended, record that in the plan with {options}"] if options else []
         places = (first.place,) if first.place else ()
-        fixes = (*make_fixes(*advice), *self.list_gap_fixes(), *make_fixes(accept))
+        fixes = (*make_fixes(*advice), *self.list_gap_fixes(), *make_fixes(*accept))
         return [Problem(Heading.UNKNOWN, first.sentence, places=places, why=why, fixes=fixes)]
 
     def _list_fixes(self, group: FailureGroup) -> tuple[Fix, ...]:

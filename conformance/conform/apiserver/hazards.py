@@ -9,10 +9,14 @@ itself are in systems/kubernetes/logs/rules/hazards.py.
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.conform.apiserver.campaign import Record
+from kubeproof.conformance.conform.apiserver.faults import COMPACT_DELETION
 from kubeproof.conformance.conform.apiserver.journal import WATCH
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding
+from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.findings import Excuse, Releases, Version, apply_excuses
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUCCEEDS
@@ -65,8 +69,27 @@ OF_ETCD = [
     )
     for releases in _list_releases(*ORDERS_PROGRESS_SINCE)
 ]
-HAZARDS = {excuse.id: excuse.effect for excuse in (*hazards.HAZARDS.values(), *OF_ETCD)}
+EXCUSES = {excuse.id: excuse for excuse in (*hazards.HAZARDS.values(), *OF_ETCD)}
+HAZARDS = {name: excuse.effect for name, excuse in EXCUSES.items()}
 """The effect of each hazard that `--forbid` accepts."""
+
+
+def account_for_forbidden(forbidden: Iterable[str], record: Record, checked: Collection[str]) -> Account:
+    """Return the demands of `--forbid`. Each needs the phase that provokes its hazard, and a guarantee that this violates."""
+    account = Account()
+    for name in forbidden:
+        lack = ""
+        if name in hazards.RACES and not record.races:
+            lack = "omit --no-races"
+        elif name == LOSES_DELETION and not record.compacted:
+            lack = f"let kubeproof start the servers, and add {COMPACT_DELETION} to --faults"
+        elif not any(guarantee in checked for guarantee in EXCUSES[name].properties):
+            lack = f"test a resource for which {EXCUSES[name].properties[0]} can be checked"
+        problem = f"the hazard {name} is forbidden, but no phase that has run could provoke it"
+        account.demands.append(Demand(DemandKind.HAZARD, name, problem, f"{lack}, or do not forbid it"))
+        if not lack:
+            account.used.add(account.demands[-1])
+    return account
 
 
 def excuse_old_etcd(finding: JournalFinding, record: Record) -> JournalFinding:

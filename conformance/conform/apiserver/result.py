@@ -13,7 +13,7 @@ from pathlib import Path
 
 from kubeproof.conformance.conform.apiserver.campaign import Plan, Record, run_campaign
 from kubeproof.conformance.conform.apiserver.guarantees import HAZARD, assess, list_features
-from kubeproof.conformance.conform.apiserver.hazards import HAZARDS
+from kubeproof.conformance.conform.apiserver.hazards import HAZARDS, account_for_forbidden
 from kubeproof.conformance.conform.apiserver.journal import REQUEST, Entry, encode_run
 from kubeproof.conformance.conform.apiserver.resources import BUILT_IN, CUSTOM
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, shrink
@@ -44,7 +44,9 @@ def check_api_servers(
     saved = _save_all(out, runs) if out else []  # This comes first, so that they survive an interrupted check.
     assessment = assess(record, runs)
     allowed = HAZARDS.keys() - forbidden
-    decision = decide(assessment.make_account(forbidden))
+    account = assessment.make_account(forbidden)
+    account.extend(account_for_forbidden(forbidden, record, account.checked))
+    decision = decide(account)
     rows = assessment.list_rows(decision)
     if out is None and runs and decision.verdict is not Verdict.HOLDS:
         out = Path(tempfile.mkdtemp(prefix="kubeproof-"))
@@ -119,6 +121,8 @@ def _summarize(decision: Decision, rows: Sequence[Guarantee], record: Record) ->
     for row in rows:
         if row.verdict == Verdict.UNKNOWN:
             return f"the guarantee {row.id} could not be decided: {row.message}"
+    if decision.gaps:
+        return decision.explain()
     message = "the API server keeps each checked guarantee"
     if any(row.verdict == HAZARD for row in rows):
         message += ", apart from known hazards of Kubernetes"

@@ -28,12 +28,14 @@ from kubeproof.conformance.conform.cluster.repeating import Sighting
 from kubeproof.conformance.conform.cluster.sandbox import Testbed
 from kubeproof.conformance.conform.cluster.survey import list_unserved
 from kubeproof.conformance.conform.cluster.watches import Watches
+from kubeproof.conformance.conform.generated.plan import demand_family
 from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import print_leftovers
 from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
 from kubeproof.conformance.run.features import Feature, Support
 from kubeproof.conformance.run.files import write_atomically
@@ -47,7 +49,9 @@ from kubeproof.conformance.run.replacing import Input, Output, require_replaceab
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
+from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole import SYSTEM
+from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.release import Release
 
 KIND = "conform"
@@ -138,6 +142,7 @@ def check_cluster(
     features = list_features(requested, played, doubts, accepted, absent, _list_unplayed(agenda, campaign) | hindered)
     if not account.gaps:
         account.gaps += _list_feature_gaps(features, requested, campaign.skipped)
+    account.extend(_account_for_demands(agenda, target, campaign))
     omit_accepted(account)
     decision = decide(account)
     folder = out or Path(tempfile.mkdtemp(prefix="kubeproof-"))
@@ -214,6 +219,24 @@ def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
         yield Gap(GapKind.FAILED_WORK, "no feature was tested completely, since a plan of each one has ended early")
     elif untried := sorted(agenda.failovers.keys() - {run.outage.name for run in played if run.outage}):
         yield Gap(GapKind.FAILED_WORK, f"no plan has come to the failover {join_names(untried)}", (RECOVERS,))
+
+
+def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> Account:
+    """Return the plans, the families and the scheduler that the user has named. Unlike defaults, they may not be absent."""
+    finished = [run.case for run in campaign.played if not run.lack]
+    account = Account(used={Demand(DemandKind.FILE, case.name) for case in finished})
+    account.used.update(demand_family(case.generated.family) for case in finished if case.generated)
+    if not agenda.is_default:
+        for case in agenda.cases:
+            problem = f"the plan {case.name} has not run to its end, since it needs {campaign.skipped.get(case.name)}"
+            account.demands.append(Demand(DemandKind.FILE, case.name, problem, "give the cluster that, or omit the plan"))
+    account.demands += map(demand_family, agenda.families)
+    if target.scheduler != DEFAULT_SCHEDULER:
+        problem = f"no scheduler has bound the pods of --scheduler-name {target.scheduler}"
+        account.demands.append(Demand(DemandKind.VALUE, "--scheduler-name", problem))
+        if SCHEDULER not in campaign.absent:
+            account.used.add(account.demands[-1])
+    return account
 
 
 def _list_requested(agenda: Agenda, target: Target) -> Sequence[Case]:

@@ -46,7 +46,9 @@ class Plan(NamedTuple):
     """The lock with which each test starts, if the driver does not create it."""
     jobs: int | None = None
     options: Sequence[str] = ()
-    """The options with which a command line repeats a test."""
+    """The options with which a command line repeats a test, without `--forbid`."""
+    names_stop: bool = False
+    """Whether the user has chosen the marker for the end of the work. A test must then end a leader, whatever `only` selects."""
 
 
 class Machine(NamedTuple):
@@ -184,7 +186,8 @@ class Campaign:
         if survey is scripts.FIRST:
             self._pings = asyncio.ensure_future(self._machine.observe_pings())
             for other in scripts.SURVEYS:
-                if any(map(self._is_selected, list_possible_names(other.name))):
+                tries_marker = self.plan.names_stop and other.name == scripts.RELEASE
+                if tries_marker or any(map(self._is_selected, list_possible_names(other.name))):
                     self._queue.append(other)
             tests += [test for test in scripts.TESTS if test is not scripts.DELETION or not self.plan.existing]
         for test in tests:

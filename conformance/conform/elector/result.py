@@ -18,6 +18,7 @@ import psutil
 from msgspec.structs import asdict
 
 from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
+from kubeproof.conformance.conform.elector.demands import account_for_demands
 from kubeproof.conformance.conform.elector.findings import Occurrence, choose_example, group_by_cause, summarize_group
 from kubeproof.conformance.conform.elector.pings import observe_pings
 from kubeproof.conformance.conform.elector.points import list_possible_names
@@ -86,6 +87,7 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
     groups = _omit_accepted(group_by_cause(tests), account)
     account.findings += [finding for group in groups.values() for finding, _ in group]
     account.outside |= list_hazardous(account)
+    account.extend(account_for_demands(plan, [test.trace for test in tests]))
     decision = decide(account)
     if out is None and tests and decision.verdict is not Verdict.HOLDS:
         out = Path(tempfile.mkdtemp(prefix="kubeproof-"))
@@ -97,7 +99,8 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
     violations = []
     hazards = []
     for code, group in groups.items():
-        finding = summarize_group(code, group, plan.options, plan.command)
+        options = [*plan.options, f"--forbid={code}"] if code in plan.forbidden else plan.options
+        finding = summarize_group(code, group, options, plan.command)
         finding.run = results[finding.tests[0]].run
         if group[0].finding.excuse:
             hazards.append(finding)

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
+from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
+from kubeproof.conformance.conform.generated.plan import demand_family
 from kubeproof.conformance.conform.generated.trial import REPLAYS
+from kubeproof.conformance.operators.demands import list_used_options
+from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
 from kubeproof.conformance.run.acceptance import try_accept
 from kubeproof.conformance.run.decision import Account
@@ -33,6 +38,22 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
             is_tolerated = name not in campaign.subject.forbidden and excuse.releases.include(campaign.runner.own_release)
             if is_tolerated and name in account.checked:
                 account.outside.setdefault(name, f"Kubernetes does not guarantee it: {excuse.effect}")
+    account.extend(_account_for_demands(campaign))
+    return account
+
+
+def _account_for_demands(campaign: GeneratedCampaign) -> Account:
+    trials = [trial for trial in campaign.trials if trial.is_reached]
+    account = Account(used={demand for trial in trials for demand in list_used_options(trial.plan.faults)})
+    for name in sorted(campaign.subject.forbidden):
+        conditions = [condition for excuse in EXCUSES if name in excuse.properties for condition in list_conditions(excuse)]
+        account.demands.append(demand_hazard(name, conditions))
+        checking = [trial for trial in trials if name in (NO_EXIT, CONVERGES, *trial.checked)]
+        if any(can_provoke(conditions, trial.plan.faults, has_races=True) for trial in checking):
+            account.used.add(account.demands[-1])
+    if campaign.options.replay in (None, NO_FAULT):  # The replay of one plan needs all families, since they take turns.
+        account.demands += map(demand_family, campaign.generation.families)
+        account.used.update(demand_family(trial.plan.family) for trial in trials)
     return account
 
 
@@ -68,7 +89,5 @@ def _list_failed_work(campaign: GeneratedCampaign) -> Iterator[Gap]:
             GapKind.FAILED_WORK,
             f"no fault that matches {options.only.pattern!r} was tried: generate more plans, or change --only",
         )
-    elif options.upgrade_from and not (options.only or options.replay) and "upgrade" not in kinds:
-        yield Gap(GapKind.FAILED_WORK, "no plan has reached an upgrade: generate more plans")
     elif not kinds and any(trial.plan.faults for trial in campaign.trials):
         yield Gap(GapKind.FAILED_WORK, "no test has reached its fault: generate more plans")

@@ -137,6 +137,10 @@ class GeneratedCampaign:
         for name in {turns[(number - 1) % len(turns)].name for number in numbers[: len(turns)]}:
             self._limits.check()
             self.runner.prepare(name)
+        if "(" in (replay := self.options.replay or ""):
+            plan = self._make_plan(numbers[0], turns[(numbers[0] - 1) % len(turns)])
+            if not replay.startswith(str(plan)):
+                raise InvalidInput("--replay", None, f"expected `{plan}` with these families, got {replay!r}")
         return (self._make_plan(number, turns[(number - 1) % len(turns)]) for number in numbers)
 
     def _make_plan(self, number: int, family: Family) -> GeneratedPlan:

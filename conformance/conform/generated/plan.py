@@ -9,6 +9,7 @@ from kubeproof.conformance.conform.generated.grammar import load_families
 from kubeproof.conformance.conform.generated.moves import Move, make_step
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.plan import format_step
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
 
 NODE_LABELS = ({ZONE: "a", "disk": "ssd"}, {ZONE: "b", "disk": "hdd"}, {ZONE: "a", "disk": "hdd"})
@@ -57,3 +58,9 @@ class GeneratedPlan(NamedTuple):
             step = sum(kept <= fault.step for kept in steps)
             faults.append(fault._replace(step=step, point=fault.point and fault.point._replace(step=step)))
         return self._replace(moves=tuple(self.moves[step - 1] for step in steps), faults=tuple(faults))
+
+
+def demand_family(name: str) -> Demand:
+    """Return the demand of `--family`, that a plan of it runs."""
+    fix = "generate more plans, or omit the family if the component or the cluster lacks what it is about"
+    return Demand(DemandKind.VALUE, f"--family {name}", f"no plan of --family {name} has run", fix)

@@ -178,7 +178,7 @@ def _explain(campaign: GeneratedCampaign, group: Group, group_id: str, file: Pat
     entry = Entry(case, 0, Status.CONFIRMED if is_confirmed else Status.FAILED, failure=Failure(run.record, {}, findings))
     # A written plan knows only the hazards of faults.
     known = {name for hazard in HAZARDS for name in hazard.properties}
-    subject = campaign.subject._replace(forbidden=campaign.subject.forbidden & known)
+    subject = campaign.subject._replace(forbidden=campaign.subject.forbidden & known & {finding.property})
     replay = build_replay_command(
         subject, campaign.options._replace(release=run.operator.named_release), [str(file.absolute()), "--replay", str(case)]
     )
@@ -210,7 +210,7 @@ def _list_hazards(campaign: GeneratedCampaign) -> Iterator[KnownHazard]:
         words = ["--generate", str(generation.plans), "--seed", str(generation.seed), "--replay", str(first)]
         for family in generation.families:
             words += ["--family", family]
-        subject = campaign.subject._replace(forbidden=campaign.subject.forbidden | {name})
+        subject = campaign.subject._replace(forbidden=frozenset({name}))
         yield KnownHazard(
             id=name,
             effect=hazard.effect,

@@ -27,6 +27,7 @@ from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.rollout import read_rollout
 from kubeproof.conformance.operators.harness.stubs import Stubs
+from kubeproof.conformance.operators.harness.surroundings import Stub
 from kubeproof.conformance.operators.harness.volumes import Volumes
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate
@@ -71,6 +72,11 @@ class Launcher:
     def unanswered_hosts(self) -> dict[str, str]:
         """As in `Record`. It is known only if the replicas have a network of their own."""
         return self._network.unanswered if self._network else {}
+
+    @property
+    def dialled_stubs(self) -> frozenset[Stub]:
+        """The stubs to which a replica has connected."""
+        return frozenset(self._network.stubs.dialled if self._network else ())
 
     async def start(self, action: str) -> Replica:
         """Start a replica, with an entry in the timeline. Raises InvalidInput if the command cannot run."""

@@ -230,6 +230,7 @@ class Execution:
             reconcile_errors=tuple(self._log.reconciles.errors),
             handler_runs=tuple(self._log.handler_runs),
             unanswered_hosts=self._launcher.unanswered_hosts,
+            dialled_stubs=self._launcher.dialled_stubs,
             steps_without_effect=tuple(self._without_effect),
             started_at=self._started_at,
             journal=self._cluster.journal,

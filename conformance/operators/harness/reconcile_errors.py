@@ -30,6 +30,7 @@ JAVA_EXCEPTION = re.compile(r"[\w$]+(\.[\w$]+)+(: .*)?")
 JAVA_CONTROLLER = re.compile(r"ReconcilerExecutor-([\w.-]+)-\d+")
 JAVA_FIRST_DELAY_S = 2.0
 JAVA_MULTIPLIER = 1.5
+JAVA_RETRIES = 5
 """The defaults of GradualRetry."""
 
 RUST_REFERENCE = r"(?P<kind>\w+)\.[\w.-]*/(?P<object>[\w.-]+)"
@@ -76,8 +77,9 @@ class ErrorReader:
         namespace = "" if failure["namespace"] == "null" else failure["namespace"]
         error = blank._replace(controller=controller[1] if controller else "", namespace=namespace, name=failure["name"])
         earlier = [other for other in self.errors if (other.step, other.subject) == (error.step, error.subject)]
-        # The SDK stops after five retries by default, so a longer series has a backoff of its own.
-        delay_s = JAVA_FIRST_DELAY_S * JAVA_MULTIPLIER ** min(len(earlier), 4) if failure["final"] is None else inf
+        # The second attempt often follows an event, and not a delay. A series longer than the default has its own backoff.
+        retries = len(earlier[1:JAVA_RETRIES])
+        delay_s = JAVA_FIRST_DELAY_S * JAVA_MULTIPLIER**retries if failure["final"] is None else inf
         self.errors.append(error._replace(text=earlier[-1].text if earlier else "it throws an exception", delay_s=delay_s))
         self._is_exception_next = True
 

@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, Protocol
 
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, FaultKind, OperatorTest, Point
+from kubeproof.conformance.operators.harness.surroundings import Stub
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
@@ -420,6 +421,7 @@ class Record(NamedTuple):
     """Both are collected only in a test without faults."""
     unanswered_hosts: Mapping[str, str] = {}
     """The hosts that the operator has looked up, and that no stub serves, each with the ports of its Service if it has one."""
+    dialled_stubs: frozenset[Stub] = frozenset()
     steps_without_effect: tuple[int, ...] = ()
     """The steps that the API server has accepted without a change."""
     started_at: float = 0.0

@@ -21,7 +21,7 @@ from kubeproof.conformance.operators.harness.log import Log
 from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime, connect
 from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
 from kubeproof.conformance.operators.harness.routes import Target
-from kubeproof.conformance.operators.harness.surroundings import Address
+from kubeproof.conformance.operators.harness.surroundings import Address, Stub
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -34,6 +34,7 @@ class Stubs:
 
     def __init__(self, runtime: Runtime, guard: Guard, folder: Path, directory: str | None, log: Log) -> None:
         self.processes: dict[Target, ProcessTree] = {}
+        self.dialled: set[Stub] = set()
         self._runtime = runtime
         self._guard = guard
         self._folder = folder
@@ -44,6 +45,7 @@ class Stubs:
     async def connect(self, target: Target) -> socket.socket:
         """Connect to the stub of a target. Raises OSError, and InvalidInput if the stub fails."""
         stub = target.stub
+        self.dialled.add(stub)
         if stub.address:
             return await _connect_to_server(target, stub.address)
         process = self.processes.get(target) or self._start(target)

@@ -46,6 +46,9 @@ class ApiServerOptions(Options):
                 )
         if not all(self.contexts):  # An unset variable in a script must not select the current context.
             raise InvalidInput("--context", None, "expected the name of a context, got an empty one")
+        for flag, value in {"--etcd": self.etcd, "--store": self.store, "--kubeconfig": self.kubeconfig}.items():
+            if value is not None and not value.strip():
+                raise InvalidInput(flag, None, "expected a value, got an empty one")
         if self.contexts:
             of_started = {
                 "COMMAND": self.command or None,

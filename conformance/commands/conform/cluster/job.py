@@ -35,6 +35,10 @@ def make_jobs(
     if options.families:
         require_known("--family", options.families, list_families())
     is_default = not (options.plans or options.generate or failovers)
+    if rounds != ROUNDS and not failovers:
+        raise InvalidInput("--rounds", None, "expected --failover, too: only failovers are repeated")
+    if options.seed and not (is_default or options.generate or failovers):
+        raise InvalidInput("--seed", None, "expected --generate or --failover, too: the named plans have no random choices")
     cases = load_cases(list_chosen() if is_default else options.plans)
     if is_default and options.cluster_nodes:
         cases += load_cases([*KUBELET_PLANS])

@@ -5,15 +5,17 @@ from __future__ import annotations
 import os
 
 from kubeproof.conformance.commands.accepted import add_acceptance
+from kubeproof.conformance.commands.conform.component.demands import share_demands
 from kubeproof.conformance.commands.conform.component.options import ComponentOptions
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.commands.operator.job import configure_campaign
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
-from kubeproof.conformance.conform.result import KIND, check_component, require_hazards
+from kubeproof.conformance.conform.result import KIND, check_component, demand_hazards
 from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.operators.campaign import FAULT_FREE_RUNS, TESTS_PER_PROCESSOR_MAX
+from kubeproof.conformance.operators.demands import UPGRADE, list_campaign_demands
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options, split_command
 from kubeproof.conformance.operators.result import prepare_campaign
@@ -31,12 +33,15 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
     """Return the jobs for the component of this name. Raises InvalidInput."""
     component = COMPONENTS[name]
     campaign = configure_campaign(options, execution)
+    # The older version decides the release of the cluster, so the replay of any test needs it.
+    demands = [demand for demand in list_campaign_demands(campaign) if not (options.replay and demand == UPGRADE)]
     plans = [*options.plans]
     if options.scripts:
         plans += list_scripts(component)
         if not (campaign.only or campaign.replay):
             campaign = campaign._replace(replay=NO_FAULT)
-    require_known("--custom-controller", options.custom_controllers, {ALL, *(subject.name for subject in SUBJECTS)})
+    controllers = [subject.name for subject in SUBJECTS if component.can_replace(subject.name)]
+    require_known("--custom-controller", options.custom_controllers, {ALL, *controllers})
     subject = ComponentUnderTest(
         component,
         (*component.require_command(split_command(options.command), has_own_flags=options.no_flags),),
@@ -47,12 +52,12 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
     options.require_valid(name)
     if options.generate:
         job = _make_generating_job(subject, options.generate, options, campaign)
-        return add_acceptance([job], options.accepted, updates=options.update_accepted)
+        return share_demands(add_acceptance([job], options.accepted, updates=options.update_accepted), demands)
     subject = subject._replace(is_survey=not (plans or campaign.only or campaign.replay or campaign.has_pairs))
     further = component.find_further_plans() if subject.is_survey and not campaign.upgrade_from else {}
     plans = plans or [*component.find_plans(), *further]
     if options.forbid:
-        require_hazards(options.forbid, plans, component)
+        demands += demand_hazards(options.forbid, plans, component)
     # A plan without faults has only a few runs, which mostly wait. So several such plans run at a time.
     tests_at_a_time = campaign.jobs or TESTS_PER_PROCESSOR_MAX * available_processors()
     supervisors = Supervisors(max(1, tests_at_a_time // FAULT_FREE_RUNS))
@@ -67,9 +72,9 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         return result
 
     jobs = add_acceptance([Job(KIND, plan, check_plan) for plan in plans], options.accepted, updates=options.update_accepted)
-    if execution.cluster or not further:
-        return jobs
-    return [*jobs[: -len(further)], *execution.distribute(jobs[-len(further) :], supervisors)]
+    if further and not execution.cluster:
+        jobs[-len(further) :] = execution.distribute(jobs[-len(further) :], supervisors)
+    return share_demands(jobs, demands)
 
 
 def _make_generating_job(subject: ComponentUnderTest, count: int, options: ComponentOptions, campaign: Options) -> Job:

@@ -51,7 +51,8 @@ def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
     markers = Markers(_read_marker(options.leading, "--leading"), _read_marker(options.stopped, "--stopped"))
     only = read_pattern(options.only, "--only")
     existing = EXISTING if options.existing_lease else None
-    plan = Plan(command, timers, markers, only, options.forbid, existing, options.jobs, _list_flags(options))
+    names_stop = options.stopped != DEFAULTS.stopped
+    plan = Plan(command, timers, markers, only, options.forbid, existing, options.jobs, _list_flags(options), names_stop)
     out = Path(options.out) if options.out else None
     create_out_folder(out)
 
@@ -77,4 +78,4 @@ def _list_flags(options: ElectorOptions) -> list[str]:
             flags.append(f"--{key}={getattr(options, key)}")
     if options.existing_lease:
         flags.append("--existing-lease")
-    return flags + [f"--forbid={hazard}" for hazard in options.forbid]
+    return flags

@@ -10,7 +10,7 @@ from kubeproof.conformance.conform.excuses.consequences import excuse_consequenc
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.scene import excuse_findings
 from kubeproof.conformance.conform.invariants import check_invariants
-from kubeproof.conformance.conform.result import require_hazards
+from kubeproof.conformance.conform.result import demand_hazards
 from kubeproof.conformance.conform.tester import list_findings
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.options import Options
@@ -111,7 +111,7 @@ def test_an_invariant_that_is_never_false_is_no_hazard(make_plan):
 
 def test_a_user_can_forbid_an_invariant_to_be_excused(make_plan):
     plan = make_plan(ONE_POD)
-    require_hazards(["mine"], [plan.file], MANAGER)
+    assert demand_hazards(["mine"], [plan.file], MANAGER)
     _, entry = decide(plan, ["mine"])
     assert {finding.property for finding in entry.failure.findings} == {"mine"}
 
