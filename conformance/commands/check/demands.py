@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
 
 from kubeproof.conformance.commands.check.options import CheckOptions
-from kubeproof.conformance.commands.job import CheckInput, Job
+from kubeproof.conformance.commands.job import Job
+from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CACHE_LAG, name_controller, name_profile
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.unmet import add_demands
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -46,19 +45,7 @@ def compare_with_candidates(
 
 def add_shared_demands(jobs: Sequence[Job], options: CheckOptions) -> list[Job]:
     """Return jobs of which the last passes only if each named controller, profile and lag applies to some input."""
-    unmet = [*_list_demands(options)]
-    if not unmet:
-        return [*jobs]
-
-    def judge(check: CheckInput, is_last: bool, subject: str, limits: Limits) -> Result:
-        result = check(subject, limits)
-        # An input that has failed may not have been read to its end.
-        unmet[:] = [demand for demand in unmet if demand not in result.used and result.verdict is Verdict.HOLDS]
-        return add_demands(result, unmet) if is_last else result
-
-    return [
-        job._replace(judge=partial(judge, job.judge, job is jobs[-1]), is_local=True, fingerprint=lambda: None) for job in jobs
-    ]
+    return share_demands(jobs, _list_demands(options))
 
 
 def _list_demands(options: CheckOptions) -> Iterator[Demand]:
