@@ -77,6 +77,7 @@ HARMS = {
         "to keep the pods off one node, give them the same `hostPort`, which the Pod Security level `baseline` forbids",
     ),
     "stranded_pod": Harm("strand a pod", "keep a node to spare, and shut a lost node down before you taint it `out-of-service`"),
+    "pinned_pod": Harm("leave a pod pending", "set `podManagementPolicy: OrderedReady`, with which the pods start one by one"),
     **OF_ELECTIONS,
 }
 

@@ -77,10 +77,10 @@ def test_clients_stay_with_a_server_that_fails_requests_and_passes_its_checks(sw
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "stuck_clients")
 
 
-def test_a_pass_names_the_limits_and_the_shutdown_that_it_lacks(sweeper):
-    result = sweeper.play([{"restart": "kube-apiserver on cp-1"}], require={"api-writes": "1s"})
+def test_a_pass_names_the_operators_and_the_shutdown_that_it_lacks(sweeper):
+    result = sweeper.play([{"restart": "kube-apiserver on cp-1"}], operators={"billing": {}})
     assert result.verdict is Verdict.HOLDS
-    assert "a sweep does not check `require`" in format_text(result)
+    assert "a sweep does not check `operators`" in format_text(result)
     assert "an API server ends its watches at SIGTERM" in format_text(result)
 
 
