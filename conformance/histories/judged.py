@@ -44,15 +44,15 @@ class HistoryFile(NamedTuple):
     """Returns the operations that the history omits because they have failed."""
 
 
-def check_history_file(file: HistoryFile, model: Model, history: History, limits: Limits, *, knows_start: bool) -> CheckedTrace:
-    """Check the history that was read from a file. Unless the user `knows_start`, the initial value is only assumed."""
+def check_history_file(file: HistoryFile, model: Model, history: History, limits: Limits, *, seeks_start: bool) -> CheckedTrace:
+    """Check the history that was read from a file. With `seeks_start`, another initial value may explain it."""
     found = judge(model, history, limits)
     account = found.make_account()
     details = CheckDetails(contents=describe_operations(len(history), {operation.process for operation in history}))
     if explanation := found.explanation:
         account.findings[0], details.wrong_response = _explain_finding(account.findings[0], file, model, history, explanation)
         stuck = explanation.stuck
-        if not knows_start and (value := find_initial_value(model, history, stuck, limits)) is not None:
+        if seeks_start and (value := find_initial_value(model, history, stuck, limits)) is not None:
             advice = f"give --initial-value {shlex.quote(shortened(format_edn(value)))} if the store starts with that value"
             # A value that a client sends may also have reached the wrong key, or have been read too early.
             if not is_ever_sent(model, [*history, *file.list_failed()], value):

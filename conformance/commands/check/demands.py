@@ -15,8 +15,6 @@ from kubeproof.conformance.run.unmet import add_demands
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 MERGEABLE = ("kubernetes", "raft-facts")
-SEVERAL_COUNTERS = "revision_unique"
-"""Logs that share no object, and give one resourceVersion to two, are of different clusters."""
 
 
 def compare_with_candidates(
@@ -33,13 +31,13 @@ def compare_with_candidates(
         problem += "a pipe cannot be read in advance to tell its cluster"
     else:
         together = check_together(paths)
-        if together.verdict is Verdict.VIOLATED and together.property != SEVERAL_COUNTERS:
-            problem += f"they do not show whether they are of one cluster, but together they would violate {together.property}"
+        if together.verdict is Verdict.VIOLATED:
+            problem += f"they need not be parts of one recording, but together they would violate {together.property}"
         elif any(gap.depends_on_runner for gap in together.gaps):
             problem += f"their comparison has not ended: {together.message}"
         else:
             return result
-    fix = "add --merge if they are of one cluster, and otherwise check each with a command of its own"
+    fix = "add --merge if they are all logs of one cluster for that time, and otherwise check each with a command of its own"
     return add_demands(result, [Demand(DemandKind.FILE, own[-1], problem, fix)])
 
 

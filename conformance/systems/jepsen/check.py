@@ -19,6 +19,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, HistoryOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.skipped_lines import get_skipped_lines
 from kubeproof.conformance.run.unread import get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import (
@@ -66,7 +67,9 @@ def check_entries(path: str, entries: Iterable[Entry], options: HistoryOptions, 
     started = model if options.initial_value is None else start_at(model, history, parse_initial_value(options.initial_value))
     if started is None:
         raise InvalidInput(path, None, "expected registers with --initial-value, got a model that cannot start with that value")
-    result = check_history_file(file, started, history, limits, knows_start=options.initial_value is not None)
+    # An unread line may be a write, which is a likelier origin of a value than the start.
+    seeks_start = options.initial_value is None and not get_skipped_lines().unread
+    result = check_history_file(file, started, history, limits, seeks_start=seeks_start)
     result.account.gaps += get_unread_keys().list_gaps("value")
     if model is not MODELS["transactions"] or result.account.outside:
         return result

@@ -29,7 +29,9 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_a
 ROTATION_S = 3
 """A log that starts so soon after another has ended continues it. A leader renews its Lease every 2 s."""
 NEAR_S = 60
-"""Logs that are further apart show nothing together that they do not show alone."""
+"""Logs that are further apart, and share no name, are not of one incident."""
+MANY_UIDS = 20
+"""Two API servers of one cluster do not each serve so many objects and accounts, and yet none of the other's."""
 _UID = re.compile(rb'uid[\\": ]+([0-9a-f-]{36})')
 _AUDIT_ID = re.compile(rb'auditID[\\": ]+([\w-]+)')
 _TIMES = [re.compile(key + rb'[\\": ]+(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)[.\d]*Z') for key in (b"stageTimestamp", b'"timestamp')]
@@ -94,10 +96,12 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
 
 def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: bool) -> bool:
     if one.clusters and other.clusters:
-        return not one.clusters.isdisjoint(other.clusters)  # Two leaders of one term may be elected at any times.
-    if apart_s < inf:
-        return apart_s <= NEAR_S
-    return shares_name or not (one.uids and other.uids)
+        return not one.clusters.isdisjoint(other.clusters)
+    if shares_name:
+        return True  # A restore or a second leader of a term may come at any later time.
+    if one.uids and other.uids:
+        return apart_s <= 0 and min(len(one.uids), len(other.uids)) < MANY_UIDS
+    return apart_s <= NEAR_S or apart_s == inf
 
 
 def _read_marks(recording: Recording, limits: Limits) -> _Marks:
