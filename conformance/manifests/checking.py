@@ -207,7 +207,9 @@ def prepare_applications(
             versions = find_versions(settings, limits, downloads)
             sharing = _share_invariants(versions, invariants, settings, limits)
         applications = [*base.discovered] if base else [new for new, _ in versions]
-        unmet = report_unused(settings, applications, [old for _, old in versions if old], limits)
+        olds = [old for _, old in versions if old]
+        # The trial of a fix runs in a copy, which lacks the ignored folders of `charts`.
+        unmet = [] if base and base.is_trial else report_unused(settings, applications, olds, limits)
     except LimitReached as limit:
         return [_report_limit(settings.subject, limit, started)]
     explorer = Explorer(executor, progress, tell)

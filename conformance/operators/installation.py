@@ -16,8 +16,10 @@ from pathlib import Path
 
 from kubeproof.conformance.operators.harness.inputs import OwnContainer
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import DEFAULT_CHOICE
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import require_address
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization
@@ -45,9 +47,8 @@ def render_installation(
     """Return what an installation into a namespace leaves in a cluster. Raises InvalidInput."""
     source: str | Printed = path
     if Path(path, CHART).is_file():
-        source = render_chart(
-            Chart(path, tuple(value_files), options=("--include-crds",), release=release), Limits(), values, namespace
-        )
+        chart = Chart(path, tuple(value_files), options=("--include-crds",), release=release)
+        source = render_chart(chart._replace(capabilities=Capabilities(DEFAULT_CHOICE)), Limits(), values, namespace)
     elif Path(path).is_dir() and find_kustomization(Path(path)):
         source = render_kustomization(path, Limits())
     manifests = [require_address(manifest) for manifest in read_manifests([source], Limits()) if _remains(manifest.value)]
