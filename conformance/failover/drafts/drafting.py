@@ -22,6 +22,7 @@ from kubeproof.conformance.failover.drafts.inventories import (
     find_release,
 )
 from kubeproof.conformance.failover.drafts.timers import list_unread_timers
+from kubeproof.conformance.failover.inputs.anonymous import ask_for_access
 from kubeproof.conformance.failover.inputs.clients import NODE_ENDPOINT
 from kubeproof.conformance.failover.inputs.description import Distribution
 from kubeproof.conformance.failover.inputs.merging.machines import ASSUMED
@@ -153,7 +154,10 @@ def _draft_endpoint(spec: ClusterSpec) -> Iterator[Entry]:
     is_assumed = spec.lines.tree[ENDPOINT]["kind"].source == ASSUMED
     if is_gap or (is_assumed and is_invented(spec)):
         known = [f"what provides {host} at {source}? " for host, source in spec.facts.api_addresses if is_name(host)]
-        yield Entry(ENDPOINT, PLACEHOLDER, f"{''.join(known[:1])}{BALANCERS}, {ADDRESSES}, dns, local or single (one API server)")
+        choices = f"{''.join(known[:1])}{BALANCERS}, {ADDRESSES}, dns, local or single (one API server)"
+        if ask_for_access(spec.plane):
+            choices += "; a `check` of /readyz needs `credentials: true`, or anonymous access to that path"
+        yield Entry(ENDPOINT, PLACEHOLDER, choices)
     elif endpoint.kind == "balancer" and not endpoint.is_hosted and is_invented(spec):
         yield Entry(ENDPOINT, PLACEHOLDER, BALANCERS)
 

@@ -160,7 +160,7 @@ ROWS = {
     "description endpoint.election": of_endpoint(60, "kind: lease, ", "", "election: {lease-duration: 2m}", NO_ELECTION),
     "description endpoint.election.lease-duration": of_endpoint(60, f"{LEASE}lease-duration: ", "15s", "2m", NO_ELECTION),
     "description endpoint.election.renew-deadline": of_endpoint(
-        60,
+        100,
         f"{LEASE}lease-duration: 2m, renew-deadline: ",
         "100s",
         "10s",

@@ -102,6 +102,8 @@ class FlagTable:
         else:  # The file of one machine stands for those that were not given.
             sets = [flag_set for own in by_machine.values() for flag_set in own]
         found = self._combine(sets, stated)
+        if LIVENESS in stated:  # It replaces all that was read of the probe.
+            found.pop(PROBE, None)
         for name, flag in stated.items():
             if name in found and _normalize(name, found[name]) != _normalize(name, flag):
                 self._facts.assumptions.append(f"{name} at {flag.source} overrides that at {found[name].source}")

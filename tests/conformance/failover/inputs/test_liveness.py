@@ -34,10 +34,11 @@ def make_pod(component, probe):
         ("kube-scheduler", "", make_pod("kube-scheduler", "{tcpSocket: {port: 10259}}"), inf),
         ("kube-scheduler", "", make_pod("kube-scheduler", "{httpGet: {path: /livez}, timeoutSeconds: 60}"), 230),
         ("kube-apiserver", "", make_pod("kube-apiserver", "{httpGet: {path: '/livez?exclude=etcd'}}"), 95),
+        ("kube-apiserver", "durations: {liveness: never}", make_pod("kube-apiserver", "{httpGet: {path: /livez}}"), inf),
         ("etcd", "", KUBESPRAY, inf),
         ("etcd", "", f"{KUBESPRAY}[all:vars]\netcd_deployment_type=kubeadm", 170),
     ],
-    ids=range(14),
+    ids=range(15),
 )
 def test_a_frozen_process_is_restarted_by_its_own_probe(component, keys, other, seconds, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
