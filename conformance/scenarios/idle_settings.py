@@ -49,9 +49,15 @@ def _list_idle(scenario: Scenario, searched: Sequence[Scenario]) -> Iterator[tup
         yield f"when_scaled={RETAIN}", "your workloads have their own `whenScaled`"
     if models:
         yield from _list_idle_faults(models[0], faults.read_faults(str(options.get("fault", faults.CRASH))))
-    for fix in str(options.get("fixes", "")).split(","):
+    for fix in filter(None, str(options.get("fixes", "")).split(",")):
+        # Few searches have a fix, and the others do not load the model of elections.
+        from kubeproof.conformance.systems.coordinated.model import FIXES as ELECTION_FIXES
+        from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
+
         if fix in FIXED_COLLECTIONS and FIXED_COLLECTIONS[fix] not in collections:
             yield f"fixes={fix}", f"the search has no {FIXED_COLLECTIONS[fix]}"
+        if fix in ELECTION_FIXES and all(each.system != ELECTION for each in searched):
+            yield f"fixes={fix}", "no coordinated election is searched"
     for entry in str(options.get("feature_gates", "")).split(","):
         gate = entry.partition("=")[0]
         if gate in CONSISTENCY and gate not in map(name_consistency_gate, collections):

@@ -201,7 +201,7 @@ def test_a_refused_setting_changes_no_state(settings):
     assert counts[0] == counts[1]
 
 
-@pytest.mark.parametrize(("objects", "setting"), [([JOB], "scalings=1"), ([WEB], "when_scaled=Retain")])
+@pytest.mark.parametrize(("objects", "setting"), [([JOB], "scalings=1"), ([WEB], "when_scaled=Retain"), ([WEB], "fixes=regrant")])
 def test_a_setting_that_no_workload_of_the_files_can_use_is_refused(tmp_path, objects, setting):
     with pytest.raises(InvalidInput, match=f"{setting} would change nothing"):
         search(tmp_path, objects, setting)
