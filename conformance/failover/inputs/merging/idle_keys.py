@@ -50,7 +50,7 @@ def _check_endpoint(written: Field, merged: object, keys: tuple[str, ...], tree:
     endpoint = strip_sources(merged)
     kind = endpoint.get("kind", "balancer")
     machines = endpoint.get("machines", [])
-    reasons = {}
+    reasons: dict[str, str] = {}
     if kind in WITHOUT_CHECK:
         reasons |= dict.fromkeys(("closes-connections", "idle-timeout"), f"the kind {kind} checks no server")
     if kind == "single":

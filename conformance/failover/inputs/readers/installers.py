@@ -92,7 +92,7 @@ _SLOWER_ETCD = {"election-timeout": 5000, "heartbeat-interval": 250}
 _SLOWER_ELECTION = {"leader-elect-lease-duration": "60s", "leader-elect-renew-deadline": "30s"}
 _SHORT_GRACE = {"node-monitor-grace-period": "40s"}
 _EVERY_MEMBER = {ETCD_SERVERS: ALL_MEMBERS}
-_ETCD_SERVICE = {**_SLOWER_ETCD, PROBE: "never"}
+_ETCD_SERVICE: dict[str, int | str] = {**_SLOWER_ETCD, PROBE: "never"}
 """systemd restarts it only if it exits."""
 _NOT_ANONYMOUS = {ANONYMOUS: "false"}
 TIMERS: dict[str, Timers] = {
