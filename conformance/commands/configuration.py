@@ -30,7 +30,7 @@ OWN_FILE = "kubeproof.toml"
 """For repositories without a pyproject.toml. It has the keys of the table, without its heading."""
 TABLE = "[tool.kubeproof]"
 BYTES_MAX = 1 << 20
-DEPTH_MAX = 100
+DEPTH_MAX = 200
 TOO_DEEP = "not valid TOML: its values are nested too deeply"
 
 

@@ -77,8 +77,11 @@ def _select_files(project: Project, files: Sequence[str]) -> Project:
         patterns = [entry] if isinstance(entry, str) else entry.files
         return {*map(Path, expand_patterns(patterns, HERE))} == {*map(Path, manifests)}
 
+    named = [*filter(names_them, project.manifests)]
+    if named and named == project.manifests and not runs and not any(list_entries(project)):
+        return project  # It has nothing else, so `require` is about these files.
     shared = {key: getattr(project, key) for key in SHARED_KEYS}
     if not manifests:
         shared["invariants"] = {}  # They are about manifests, and none is named.
-    entries = [*filter(names_them, project.manifests)] or [ManifestsOptions(files=manifests)] if manifests else []
+    entries = named or [ManifestsOptions(files=manifests)] if manifests else []
     return Project(manifests=entries, check=[CheckOptions(files=runs)] if runs else [], **shared)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+from msgspec import structs
+
 from kubeproof.conformance.commands.configuration import HERE, read_project
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.manifests.completeness import has_all_manifests
@@ -41,7 +43,9 @@ def report_own_demands(project: Project, entries: Sequence[CheckedEntry]) -> Ite
     for options, ledger, results, former in entries:
         demands = [*_list_new_demands(parse_invariants(options), former, ledger, results)]
         if former is None:  # A pull request reads only what has changed.
-            demands += list_setting_demands(options, results)
+            # A configuration outlives its applications, so a wildcard may be meant for future ones. It hides nothing until then.
+            literal = [pattern for pattern in options.exclude if "*" not in pattern]
+            demands += list_setting_demands(structs.replace(options, exclude=literal), results)
             demands += list_kind_demands(each for each in options.kinds if each not in project.kinds)
         yield from report_demands(demands, ledger, results)
 

@@ -63,7 +63,9 @@ def test_python_finds_the_configuration_and_returns_to_its_folder():
 
 
 def test_outputs_stay_where_the_command_line_names_them():
-    write({"kubeproof.toml": 'manifests = [{files = "deploy", events = "drain"}]', "deploy/web.yaml": BLOCKED, "docs/a.md": ""})
+    write(
+        {"kubeproof.toml": 'manifests = [{files = "deploy", events = "drain"}]', "deploy/web.yaml": BLOCKED, "docs/notes.txt": ""}
+    )
     assert verify("verify --out runs --sarif a.sarif", "docs")[0] == 1
     assert any(Path("docs/runs").iterdir())
     [result] = json.loads(Path("docs/a.sarif").read_text())["runs"][0]["results"]
@@ -100,6 +102,17 @@ def test_a_guard_for_an_absent_kind_passes(keys):
     guard = f'[invariants.quorum]\nresources = "statefulsets"\nalways = "readyPods.size() >= 2"\n{keys}'
     write({"kubeproof.toml": ENTRY + guard, "deploy/web.yaml": WEB})
     assert verify("verify")[0] == 0
+
+
+def test_the_files_of_the_only_entry_must_check_what_is_required():
+    write({"kubeproof.toml": f'{ENTRY}require = "drain_ends"', "deploy/web.yaml": WEB})
+    assert verify("verify deploy")[0] == 2
+
+
+@pytest.mark.parametrize(("pattern", "code"), [("deploy/demo-*", 0), ("deploy/demo", 2)])
+def test_only_a_wildcard_may_exclude_future_applications(pattern, code):
+    write({"kubeproof.toml": ENTRY.replace("}", f', exclude = "{pattern}"}}'), "deploy/web.yaml": WEB})
+    assert verify("verify")[0] == code
 
 
 def test_only_the_pull_request_that_adds_an_idle_invariant_fails():

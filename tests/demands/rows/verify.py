@@ -78,7 +78,7 @@ ENTRIES = {
     "interaction": "interaction files",
     "bugs": "bugs ids",
     "conform.controller-manager": "conform controller-manager plans",
-    "conform.scheduler": "conform scheduler plans",
+    "conform.scheduler": "conform controller-manager plans",
     "conform.cluster": "conform cluster plans",
 }
 """The keys whose entries become the options of a command."""
