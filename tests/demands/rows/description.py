@@ -332,5 +332,6 @@ STEPS = {
         case(3, run(LOST | {"ignore-refusal": True}), "ignore-refusal"),
     ),
 }
-ROWS = {f"description {key}": Demand(*cases) for key, cases in KEYS.items()}
-ROWS |= {f"description stories.{key}": Demand(*cases) for key, cases in STEPS.items()}
+SEARCHING = ("zones.workers", "machines.taints", "node-size", "schedulable-control-plane", "eventually")
+ROWS = {f"description {key}": Demand(*cases, is_slow=key in SEARCHING) for key, cases in KEYS.items()}
+ROWS |= {f"description stories.{key}": Demand(*cases, is_slow=key not in ("lose", "promote")) for key, cases in STEPS.items()}
