@@ -39,7 +39,7 @@ def apply(state: dict[str, Any], entry: dict[str, Any]) -> Any:
                 return REJECTED
             state[key] = value[1]
         case "txn":
-            return [_step(state, *each) for each in value]
+            return [_step(state, *each) for each in value or ()]
     return value
 
 
@@ -111,11 +111,11 @@ def edn(value: Any) -> str:
     return "nil" if value is None else repr(value) if isinstance(value, Keyword) else json.dumps(value)
 
 
-def mutate(path: Path, lines: Lines, each: int) -> None:
+def mutate(path: Path, lines: Lines, each: int, initial_value: str | None) -> None:
     @cache
     def checked(text: str) -> str:
         path.write_text(text)
-        return check_file(str(path), "jepsen-edn", Limits()).verdict
+        return check_file(str(path), "jepsen-edn", Limits(), initial_value=initial_value).verdict
 
     def verdict_of(edited: Lines) -> str:
         return checked("\n".join(map(edn, edited)))
@@ -141,7 +141,8 @@ def mutate(path: Path, lines: Lines, each: int) -> None:
 @pytest.mark.parametrize(("seeds", "each"), [([1], 2), pytest.param(range(2, 5), 1_000, marks=pytest.mark.slow)])
 def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
     for seed in seeds:
-        mutate(tmp_path / "history", history_of(kind, Random(seed), 8 if kind == "transactions" else 15), each)
+        history = history_of(kind, Random(seed), 8 if kind == "transactions" else 15)
+        mutate(tmp_path / "history", history, each, "nil" if kind == "register" else None)
 
 
 @skip_without("histories")
