@@ -71,8 +71,9 @@ def _list_tools(settings: Settings, applications: Sequence[Application], limits:
     for folder in settings.charts:
         is_wanted = any(_is_remote(chart) for each in applications for chart in each.list_charts())
         problem = f"--charts {folder} is no folder" if is_wanted else f"no application needs a remote chart of --charts {folder}"
-        # The advice for a missing chart creates the folder.
-        yield Demand(DemandKind.FILE, folder, problem), has_errors or (is_wanted and os.path.isdir(folder))
+        # An empty folder asks for nothing, and the advice for a missing chart creates the folder.
+        is_used = has_errors or (os.path.isdir(folder) and (is_wanted or not any(Path(folder).glob("*"))))
+        yield Demand(DemandKind.FILE, folder, problem), is_used
     if settings.helm:
         is_used = bool(settings.command) or has_errors or any(_may_come_from_helm(each, limits) for each in applications)
         yield Demand(DemandKind.VALUE, "--helm", "--helm is given, but Helm deploys no application", NAME_A_CHART), is_used
