@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 EXPLAINED_FILES = "kubeproof.explained_files"
 PATH_METAVARS = r"FILE|DIR|POD|DUMP|OLD|SPEC|BINARY|PROGRAM|NODE|COMMAND"
 """An option may name a file to read if its help calls the value one of these."""
+SET_BY_WRAPPERS = ("--base", "--out")
 WHOLE_HELP = object()
 """As the `obj` of click's context, it asks for the help that `help --all` prints."""
 
@@ -77,16 +78,9 @@ class Command(click.Command):
             options[flag].aliases = [former]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Warn where one value of an option replaces another.
-
-        That is no error, since wrappers such as action.yml put the user's options after their own.
-        """
+        """Parse the arguments. If one is a file of another command, name that command."""
         if not ctx.resilient_parsing:
-            for flag, values in self._collect_values(ctx, args):
-                if len(set(values)) > 1:
-                    times = "twice" if len(values) == 2 else f"{len(values)} times"
-                    # The values are not repeated, since one may have a password.
-                    print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
+            self._check_repetitions(ctx, args)
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
         words = [*args]  # The parser consumes its list.
         flags = {word.partition("=")[0] for word in args}
@@ -122,7 +116,24 @@ class Command(click.Command):
                 ctx.fail("; ".join([error.format_message(), *hints]))
             raise
 
-    def _collect_values(self, ctx: click.Context, args: Sequence[str]) -> Iterator[tuple[str, list[object]]]:
+    def _check_repetitions(self, ctx: click.Context, args: Sequence[str]) -> None:
+        """Refuse a second name for an option that takes one, since the first would pass unchecked.
+
+        A number, a switch or an output may be replaced, since wrappers such as action.yml put the user's options after their own.
+        """
+        has_verdict = any("--junit" in option.opts for option in self.params)
+        for option, values in self._collect_values(ctx, args):
+            if len(set(values)) == 1:
+                continue
+            flag = "/".join([option.opts[0], *option.secondary_opts])
+            times = "twice" if len(values) == 2 else f"{len(values)} times"
+            takes_name = isinstance(option.type, click.types.StringParamType | click.Choice)
+            # The values are not repeated, since one may have a password.
+            if has_verdict and takes_name and not is_common(option) and flag not in SET_BY_WRAPPERS:
+                ctx.fail(f"{flag} is given {times}: expected one value, so run the command once for each")
+            print_text([f"Warning: {flag} is given {times}, and only its last value counts"], sys.stderr)
+
+    def _collect_values(self, ctx: click.Context, args: Sequence[str]) -> Iterator[tuple[click.Option, list[object]]]:
         """Yield each given option that takes one value with all its values, by parsing as if it were repeatable."""
         parser = self.make_parser(ctx)
         options = [copy(option) for option in self.params if isinstance(option, click.Option) and not option.multiple]
@@ -132,7 +143,7 @@ class Command(click.Command):
         values, _, given = parser.parse_args([*args])
         for option in options:
             if option in given:
-                yield "/".join([option.opts[0], *option.secondary_opts]), values[str(option.name)]
+                yield option, values[str(option.name)]
 
     def get_short_help_str(self, limit: int = 45) -> str:  # noqa: ARG002
         """Return the whole first sentence for the list of a group, which wraps it."""

@@ -17,13 +17,6 @@ from kubeproof.conformance.commands.schedule.job import make_jobs
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 
 
-def _require_one(_context: click.Context, _option: click.Parameter, values: tuple[str, ...]) -> str | None:
-    """Refuse a second value. click would drop the first, which would then pass unchecked."""
-    if len(set(values)) > 1:
-        raise click.BadParameter("expected it only once")
-    return values[0] if values else None
-
-
 @click.command(cls=Command, manual="manifests.md")
 @click.option(
     "--cluster",
@@ -38,26 +31,15 @@ def _require_one(_context: click.Context, _option: click.Parameter, values: tupl
     "--pod",
     metavar="POD",
     required=True,
-    multiple=True,
-    callback=_require_one,
     help="The manifests of pods, Deployments, Jobs and so on, or NAMESPACE/NAME of a pod in the cluster.",
 )
 @click.option(
     "--scheduler-config",
     cls=Option,
     metavar="FILE",
-    multiple=True,
-    callback=_require_one,
     help="A KubeSchedulerConfiguration. Default: that of Kubernetes.",
 )
-@click.option(
-    "--scheduler-plugins",
-    cls=Option,
-    metavar="FILE.py",
-    multiple=True,
-    callback=_require_one,
-    help="Also run the custom plugins in this file.",
-)
+@click.option("--scheduler-plugins", cls=Option, metavar="FILE.py", help="Also run the custom plugins in this file.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
 @add_common_options

@@ -99,7 +99,7 @@ def test_a_wrong_limit_is_rejected(flag, value):
     [
         ("explore", "--seed 1 --seed=2", "--seed"),
         ("explore", "--threads 1 --jobs 2", "--jobs"),
-        ("manifests", "a -na --namespace b", "--namespace"),
+        ("verify", "--base a --base b", "--base"),
         ("conform store", "--endpoint a --compact --no-compact", "--compact/--no-compact"),
         ("explore", "--seed 1 --seed 1 -v -v --forbid a --forbid b", None),
         ("operator", "a --jobs 1 -- manager --jobs 2", None),
@@ -108,6 +108,20 @@ def test_a_wrong_limit_is_rejected(flag, value):
 def test_a_replaced_value_is_reported(capsys, name, words, flag):
     parse(name, words)
     assert capsys.readouterr().err == (f"Warning: {flag} is given twice, and only its last value counts\n" if flag else "")
+
+
+@pytest.mark.parametrize(
+    ("name", "words", "flag"),
+    [
+        ("manifests", "a -na --namespace b", "--namespace"),
+        ("check", "a --spec one.py --spec other.py", "--spec"),
+        ("prove", "--property one --property other", "--property"),
+        ("explore", "--group quick --group full", "--group"),
+    ],
+)
+def test_a_second_name_is_refused(name, words, flag):
+    with pytest.raises(click.UsageError, match=f"{flag} is given twice: expected one value"):
+        parse(name, words)
 
 
 @pytest.mark.parametrize(
