@@ -13,7 +13,6 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.scenarios.idle_settings import list_built_in_objects
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
 from kubeproof.conformance.systems.coordinated.properties import ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, demand_invariant, has_subject
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
@@ -58,13 +57,11 @@ def _list_possible(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     return possible
 
 
-def account_for_invariants(
-    named: Sequence[Invariant], cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]
-) -> Account:
-    """Return the demands of the invariants that are `named` for this check. Each needs a search that has what it reads."""
-    account = Account(demands=[*map(demand_invariant, named)])
+def account_for_invariants(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[SearchResult]) -> Account:
+    """Return the demands of the invariants that are named for this check. Each needs a search that has what it reads."""
+    account = Account(demands=[*map(demand_invariant, cluster.named)])
     unsearched = [value for value in cluster.objects if value["kind"] not in KINDS]
-    for invariant in named:
+    for invariant in cluster.named:
         searches = [searched for searched in done if invariant.name in searched.search.scenarios[0].invariants]
         objects = [*unsearched]
         for search, scenario, *_ in searches:

@@ -91,14 +91,15 @@ def is_changed_by_search(invariant: Invariant, owners: Sequence[UserWorkload], *
     return False
 
 
-def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool, is_selected: bool) -> bool:
+def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, loses_nodes: bool, is_requested: bool) -> bool:
     """Whether a search checks an invariant. As in `manifests`, a scaling does so only on request.
 
-    Most invariants are false until the pods run. So a creation checks only options, and only if it `is_selected` by name.
+    Most invariants are false until the pods run. So a creation checks one only if it `is_requested`: the user has named
+    both for this check, and not in the configuration.
     """
     if not invariant.may_observe(owner.value):
         return False
-    if is_selected and is_option(invariant):
+    if is_requested:
         return True
     if activity == CREATION:
         return False
@@ -106,11 +107,6 @@ def applies(invariant: Invariant, owner: UserWorkload, activity: Activity, *, lo
         return activity != SCALING
     event = f"{EVENTS[activity]}+failover{'+node_loss' if loses_nodes else ''}"
     return includes_any(parse_event(event), invariant.events)
-
-
-def is_option(invariant: Invariant) -> bool:
-    """Whether an invariant was given on the command line."""
-    return invariant.file in (f"--{ALWAYS}", f"--{EVENTUALLY}")
 
 
 def explain_unsearchable(invariant: Invariant, owners: Sequence[UserWorkload]) -> str:

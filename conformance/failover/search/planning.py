@@ -295,7 +295,7 @@ class _Planner:
     def _list_activities(self, owner: UserWorkload) -> list[Activity]:
         """Return what happens to a workload. A creation that can reach no hazard is searched only for an invariant."""
         activities = [*owner.list_activities()]
-        is_requested = CREATION in self._wanted and any(map(of_invariants.is_option, self._invariants))
+        is_requested = CREATION in self._wanted and any(each in self._cluster.named for each in self._invariants)
         if is_requested and CREATION not in activities and owner.ref.kind not in JOBS:
             activities.append(CREATION)
         if owner.ref.kind == "CronJob" and "deletions" not in self._stated:
@@ -340,9 +340,8 @@ class _Planner:
         """Return the invariants that a search checks. One that applies to it, and needs what its model lacks, is a gap."""
         selected = []
         for invariant in self._invariants:
-            if not of_invariants.applies(
-                invariant, owner, activity, loses_nodes=self._loses_nodes, is_selected=activity in self._wanted
-            ):
+            is_requested = activity in self._wanted and invariant in self._cluster.named
+            if not of_invariants.applies(invariant, owner, activity, loses_nodes=self._loses_nodes, is_requested=is_requested):
                 continue
             if reason := of_invariants.explain_unmodelled(invariant, owner):
                 gap = Gap(GapKind.UNREAD, f"{invariant.name} is not checked: {reason}", (invariant.name,))

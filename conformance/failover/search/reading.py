@@ -78,6 +78,8 @@ class ClusterFiles:
     """Where the settings of the control plane are written."""
     description: Description = field(default_factory=Description)
     """It has the failures and limits of the table of outages, which a fix must not make worse."""
+    named: Sequence[Invariant] = ()
+    """The invariants that are meant for this check. Those of the configuration may be about other applications."""
     read_spec: Callable[[], ClusterSpec] | None = None
     """Returns the input of the table of outages, without opening a pipe again."""
 

@@ -78,6 +78,7 @@ def read_files(name: str, scenario: Scenario, expected: Expectations, limits: Li
         if invariant.name in taken:
             raise invariant.make_error("expected another name: a property or another invariant has this one")
         taken.add(invariant.name)
+    cluster.named = [invariant for invariant in cluster.invariants if invariant not in applying]
     return cluster
 
 
@@ -143,8 +144,7 @@ def explore_files(
         if invariant.written_kinds:
             account.outside[invariant.name] = f"it reads {invariant.written_kinds[0].plural}, which only `manifests` has"
     account.extend(account_for_hazards(forbidden, cluster, plan, done, stated))
-    named = [invariant for invariant in cluster.invariants if invariant not in expected.configured]
-    account.extend(account_for_invariants(named, cluster, plan, done))
+    account.extend(account_for_invariants(cluster, plan, done))
     if keys := table.list_keys(cluster, table.KEYS):
         account.extend(table.consult_table(cluster, keys, limits))
         details.assumed = [*(details.assumed or ()), table.state_scope(keys)]

@@ -80,7 +80,7 @@ def sweep_files(
     fitter = _Fitter(cluster, base, stated, wanted, limits)
     fitted = fitter.fit()
     fitted.account.extend(fitter.account_for_hazards([*scenario.forbid, *how.forbids]))
-    fitted.account.demands += [demand_invariant(each) for each in cluster.invariants if each not in expected.configured]
+    fitted.account.demands += map(demand_invariant, cluster.named)
     if keys := table.list_keys(cluster, OF_TABLE):
         fitted.account.extend(table.consult_table(cluster, keys, limits))
         fitted.scope.append(table.state_scope(keys))
@@ -268,10 +268,11 @@ class _Fitter:
     ) -> list[Invariant]:
         """Return those that a search would check. Unlike there, an eventual one also holds at the end of a creation."""
         loses_nodes = any(self._plane.workers.intersection(step.hosts) for steps in stories.values() for step in steps)
+        requested = self._cluster.named if activity in self._wanted else ()
         return [
             invariant
             for invariant in invariants
-            if of_invariants.applies(invariant, owner, activity, loses_nodes=loses_nodes, is_selected=activity in self._wanted)
+            if of_invariants.applies(invariant, owner, activity, loses_nodes=loses_nodes, is_requested=invariant in requested)
             or (invariant.is_eventual and activity == CREATION and not invariant.events and invariant.may_observe(owner.value))
         ]
 

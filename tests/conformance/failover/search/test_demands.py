@@ -160,6 +160,12 @@ def test_an_invariant_needs_a_search_with_an_object_that_it_reads(tmp_path, obje
     assert (result.details.properties.get("rule") == "holds") == (verdict == "holds")
 
 
+@pytest.mark.parametrize(("most", "verdict"), [(9, "holds"), (0, "violated")])
+def test_a_selected_creation_checks_the_invariants_of_a_description(tmp_path, most, verdict):
+    description = {"always": {"few": f'objects("pods").size() <= {most}'}}
+    assert search(tmp_path, [WEB], "workload=creation", description=description).details.properties["few"] == verdict
+
+
 @pytest.mark.parametrize(
     ("keys", "said"),
     [

@@ -304,13 +304,17 @@ def test_a_lost_branch_is_no_pass(monkeypatch):
 
 
 def test_the_main_job_counts_the_branches_and_keeps_no_story(keep_faults, tmp_path, capsys):
-    keep_faults(lambda cluster, found: select_server_of_scheduler(cluster, [each for each in found if each.kind == "pause"]))
+    def choose(cluster, found):
+        crashes, pauses = [[each for each in found if each.kind == kind] for kind in ("crash", "pause")]
+        return [crashes[0], *select_server_of_scheduler(cluster, pauses)]
+
+    keep_faults(choose)
     groups = Groups(Limits, Processes(2), frozenset({"explore/sweep/sweep-binding"}))
     [result] = groups.explore_selected()
     assert any(outcome.hazards for outcome in result.details.sweep.outcomes)
     assert not any(tmp_path.glob("*/*.ndjson"))
     assert print_groups([("explorations", [result])], Report(as_json=False)) == 0
-    assert re.search(r"whole control plane .* 0 +0 +2 +0\n", capsys.readouterr().out)
+    assert re.search(r"whole control plane .* 0 +0 +3 +0\n", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(
