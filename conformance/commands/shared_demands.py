@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from functools import partial
 
-from kubeproof.conformance.commands.job import CheckInput, Job
+from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unmet import add_demands
@@ -13,17 +13,19 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 
 
 def share_demands(jobs: Sequence[Job], demands: Iterable[Demand]) -> list[Job]:
-    """Return jobs of which the last passes only if each demand has applied to some input."""
+    """Return jobs that do not all hold unless each demand has applied to some input. The last one to run names the others."""
     unmet = [*demands]
     if not unmet:
         return [*jobs]
+    waiting = {*range(len(jobs))}
 
-    def judge(check: CheckInput, is_last: bool, subject: str, limits: Limits) -> Result:
-        result = check(subject, limits)
-        # An input that has failed may not have been read to its end.
-        unmet[:] = [demand for demand in unmet if demand not in result.used and result.verdict is Verdict.HOLDS]
-        return add_demands(result, unmet) if is_last else result
+    def judge(number: int, subject: str, limits: Limits) -> Result:
+        result = jobs[number].judge(subject, limits)
+        unmet[:] = [demand for demand in unmet if demand not in result.used]
+        if result.verdict is Verdict.HOLDS:  # An input that has failed may have stopped before it came to a demand.
+            waiting.discard(number)
+        return result if waiting else add_demands(result, unmet)
 
     return [
-        job._replace(judge=partial(judge, job.judge, job is jobs[-1]), is_local=True, fingerprint=lambda: None) for job in jobs
+        job._replace(judge=partial(judge, number), is_local=True, fingerprint=lambda: None) for number, job in enumerate(jobs)
     ]

@@ -2,21 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from functools import partial
+from dataclasses import replace
 
-from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.failures import SIMULATION, find_id
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.simulation import ALL_FAULTS
-from kubeproof.conformance.run.unmet import add_demands
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Result
 
 BUG = Demand(DemandKind.VALUE, "--bug")
-"""A run shows that it has come to an injected bug only by a violation."""
+"""No run that holds uses it, since only a violation shows that a run has come to an injected bug."""
 
 
 def list_demands(options: SimulateOptions) -> list[Demand]:
@@ -35,33 +31,10 @@ def list_demands(options: SimulateOptions) -> list[Demand]:
     return demands
 
 
-def share_demands(jobs: Sequence[Job], demands: Sequence[Demand]) -> list[Job]:
-    """Return jobs of which the last holds only if each demand was used by one of them."""
-    if not demands:
-        return [*jobs]
-    used: dict[str, set[Demand]] = {}
-
-    def judge(job: Job, subject: str, limits: Limits) -> Result:
-        result = job.judge(subject, limits)
-        used[subject] = {*_list_used(result)}
+def note_injected(result: Result) -> Result:
+    """Return the result of a run, with the faults that it has injected among its used demands."""
+    counts = result.details.environment if isinstance(result.details, SimulationDetails) else None
+    injected = [id_ for id_, count in (counts or {}).items() if count]
+    if not injected:
         return result
-
-    def judge_last(subject: str, limits: Limits) -> Result:
-        result = judge(jobs[-1], subject, limits)
-        unmet = [*demands]
-        for job in reversed(jobs):
-            if unmet and job.subject not in used:  # `verify` has given it to another process, or has kept its result.
-                judge(job, job.subject, limits)
-            unmet = [demand for demand in unmet if demand not in used[job.subject]]
-        return add_demands(result, unmet)
-
-    return [*(job._replace(judge=partial(judge, job)) for job in jobs[:-1]), jobs[-1]._replace(judge=judge_last)]
-
-
-def _list_used(result: Result) -> Iterable[Demand]:
-    if result.verdict is Verdict.VIOLATED:
-        yield BUG
-    injected = result.details.environment if isinstance(result.details, SimulationDetails) else None  # A worker may be lost.
-    for id_, count in (injected or {}).items():
-        if count:
-            yield from (Demand(DemandKind.BUDGET, id_), Demand(DemandKind.BUDGET, ALL_FAULTS))
+    return replace(result, used=result.used | {Demand(DemandKind.BUDGET, id_) for id_ in (*injected, ALL_FAULTS)})

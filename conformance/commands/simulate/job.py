@@ -14,7 +14,8 @@ from kubeproof.conformance.catalogue import load_simulation
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.options import list_assignments, reject_option
-from kubeproof.conformance.commands.simulate.demands import list_demands, share_demands
+from kubeproof.conformance.commands.shared_demands import share_demands
+from kubeproof.conformance.commands.simulate.demands import list_demands, note_injected
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.simulate.presenter import SimulationPresenter
 from kubeproof.conformance.commands.table import prefer
@@ -36,7 +37,7 @@ def make_jobs(options: SimulateOptions, execution: Execution) -> list[Job]:
     seeds = {f"{name} seed {seed}": seed for seed in range(options.seed, options.seed + options.seeds)}
 
     def simulate_subject(subject: str, limits: Limits) -> Result:
-        return simulate(seeds[subject], limits)
+        return note_injected(simulate(seeds[subject], limits))
 
     presenter = partial(SimulationPresenter, requested_events=options.events)
     present = prefer(presenter, SimulationDetails)

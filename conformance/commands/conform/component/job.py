@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 
 from kubeproof.conformance.commands.accepted import add_acceptance
-from kubeproof.conformance.commands.conform.component.demands import share_demands
 from kubeproof.conformance.commands.conform.component.options import ComponentOptions
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.commands.operator.job import configure_campaign
+from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.result import KIND, check_component, demand_hazards
