@@ -1,13 +1,14 @@
-"""The options of `kubeproof prove` that only some proofs use: a release, and a second opinion."""
+"""What the user names for `kubeproof prove`, and only some proofs use: a specification, a release, and a second opinion."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.commands.prove.options import ProveOptions
+from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.proofs.releases import read_etcd_release
 from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.proof import ProofDetails
+from kubeproof.conformance.run.details.proof import ProofDetails, SolverDetails
 from kubeproof.conformance.run.unmet import report_unmet
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -30,11 +31,25 @@ def append_unmet(options: ProveOptions, pending: Iterable[Result]) -> Iterator[R
         yield result
     if all(result.verdict is Verdict.HOLDS for result in results):
         proofs = [result.get_details(ProofDetails) for result in results]
+        yield from report_unchecked(options, results)
         yield from report_unmet(_list_unused(options, proofs), results)
 
 
+def report_unchecked(options: ProveOptions, results: Sequence[Result]) -> list[Result]:
+    """Return a result for each named specification that lacks the property. A file that lacks it is invalid already."""
+    checked = {result.details.spec for result in results if isinstance(result.details, SolverDetails)}
+    lacking = f"{'mutant for the ' if options.mutants else ''}property {options.property}"
+    demands = [
+        Demand(DemandKind.VALUE, name, f"nothing of {name} was checked, since it has no {lacking}", "do not name it")
+        for name in options.specs
+        if options.property and not is_file_name(name) and name not in checked
+    ]
+    return report_unmet(demands, results)
+
+
 def _list_unused(options: ProveOptions, proofs: Sequence[ProofDetails]) -> Iterator[Demand]:
-    if options.release is not None:
+    # A specification that ships describes each release, also if its proofs are the same for all.
+    if options.release is not None and options.specs and all(map(is_file_name, options.specs)):
         fixes = [fix for proof in proofs for each in proof.hypotheses or () for fix in each.fixed_in or ()]
         etcd = read_etcd_release(options.release)
         # A release of Kubernetes comes with one of etcd.

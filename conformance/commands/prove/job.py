@@ -29,7 +29,7 @@ def prove_specifications(
     options: ProveOptions, execution: Execution, limits: Limits, default_release: GivenRelease = None, *, resumes: bool = False
 ) -> Iterable[Result]:
     """Yield each result when it is ready. If it `resumes`, what earlier runs have proven counts. Raises InvalidInput."""
-    from kubeproof.conformance.commands.prove.demands import append_unmet
+    from kubeproof.conformance.commands.prove.demands import append_unmet, report_unchecked
     from kubeproof.conformance.proofs.custom import check_all_mutants, prove_all
     from kubeproof.conformance.proofs.custom_file import is_file_name
     from kubeproof.conformance.proofs.prove import load_hints
@@ -60,7 +60,7 @@ def prove_specifications(
     )
     if options.mutants and options.property:
         if results := [*check_all_mutants(names, how, limits, find_ids(options.property))]:
-            return results
+            return [*results, *report_unchecked(options, results)]
         raise reject_option("--property", f"expected a property that a declared mutant violates, got {options.property!r}")
     if options.mutants:
         return check_all_mutants(names, how, limits)
