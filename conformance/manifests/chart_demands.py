@@ -59,9 +59,10 @@ def _list_values(settings: Settings, applications: Sequence[Application], limits
         yield Demand(DemandKind.VALUE, assignment.name, problem, "" if charts else NAME_A_CHART), is_used
 
 
-def _may_hold(charts: Sequence[ValueUses], question: Callable[[ValueUses], bool]) -> bool:
+def _may_hold(charts: Sequence[ValueUses], question: Callable[..., bool]) -> bool:
+    """Whether one of the charts uses a value. Helm runs again only if none of them names it."""
     try:
-        return any(map(question, charts))
+        return any(question(chart, may_render=may_render) for may_render in (False, True) for chart in charts)
     except InvalidInput:  # The chart fails with the value, which its result says; or only without it, and so uses it.
         return True
 

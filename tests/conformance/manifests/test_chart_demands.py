@@ -26,6 +26,7 @@ metadata:
 data:
   random: {{ randAlpha 20 }}
   image: {{ with .Values.image }}{{ .name }}:{{ .tag | default "latest" }}{{ end }}
+  limits: a{{ if .Values.ingress.enabled }}{{ toJson .Values.ingress.resources | b64enc }}{{ end }}
   computed: a{{ index .Values (print "com" "puted") }}
   {{- range $key, $value := .Values.env }}
   {{ upper $key }}: {{ b64enc $value }}
@@ -33,15 +34,19 @@ data:
 """
 FILES = {
     "Chart.yaml": CHART + "dependencies: [{name: db, alias: store, condition: store.enabled}]",
-    "values.yaml": "{ingress: {enabled: false, annotations: {}}, image: {name: web}, env: {a: b}}",
+    "values.yaml": "{ingress: {enabled: false, annotations: {}, resources: {limits: {}}}, image: {name: web}, env: {a: b}}",
     "templates/settings.yaml": SETTINGS,
     "charts/db/Chart.yaml": CHART.replace("web", "db"),
     "charts/db/templates/db.yaml": "{{ if .Values.backup }}{{ .Values.global.region }}{{ end }}",
+    "charts/db/templates/_all.tpl": '{{ define "db.login" }}{{ .Values.user }}{{ end }}',
+    "charts/common/Chart.yaml": CHART.replace("web", "common"),
+    "charts/common/templates/_all.tpl": '{{ define "common.labels" }}{{ .Values.team }}{{ end }}',
 }
 RIGHT = (
     "replicas=2 image.tag=latest ingress.annotations.a=b computed=b env.c=d store.enabled=true store.backup=false global.region=a"
+    " ingress.resources.requests.cpu=1 store.user=a team=a"
 )
-WRONG = "replcas=2 image.tga=1 web.replicas=2 backup=false db.backup=false ingress.enbled=true"
+WRONG = "replcas=2 image.tga=1 web.replicas=2 backup=false db.backup=false ingress.enbled=true user=a"
 
 
 @pytest.fixture(autouse=True)
@@ -64,6 +69,14 @@ def test_only_the_keys_that_no_template_reads_are_unused():
     write_chart(FILES)
     unused = list_unused(files=["web"], set=[*RIGHT.split(), *WRONG.split()])
     assert unused == [f"--set {text.partition('=')[0]}" for text in WRONG.split()]
+
+
+def test_no_chart_is_rendered_for_a_key_that_another_one_names():
+    write_chart({"../api/Chart.yaml": CHART, "../api/templates/empty.yaml": ""})
+    settings, store = Settings(files=["api", "web"], set=["replicas=2"]), ChartStore()
+    applications = discover(settings, Limits(), store)
+    store.renderings.clear()
+    assert (len(applications), report_unused(settings, applications, [], Limits()), store.renderings) == (2, [], {})
 
 
 def test_a_file_needs_one_key_that_is_used():

@@ -32,16 +32,17 @@ class ValueUses:
         self._store = store or ChartStore()
         self._limits = limits
 
-    def uses_assignment(self, assignment: Assignment) -> bool:
+    def uses_assignment(self, assignment: Assignment, *, may_render: bool = True) -> bool:
         """Return whether the chart has got an assignment, and may read its key."""
         given = self._chart.assignments
         if assignment not in given:
             return False
         others = [each for each in given if each.key != assignment.key]
         removal = assignment._replace(flag=SET, value="null")
-        return self._is_named(assignment.path) or self._differs(self._chart._replace(assignments=(*others, removal)))
+        without = self._chart._replace(assignments=(*others, removal))
+        return self._is_named(assignment.path) or (may_render and self._differs(without))
 
-    def uses_file(self, file: str) -> bool:
+    def uses_file(self, file: str, *, may_render: bool = True) -> bool:
         """Return whether the chart has got a file of values, and may read one of its keys. An empty file asks for nothing."""
         chart = self._chart
         if file in chart.overriding:
@@ -56,7 +57,7 @@ class ValueUses:
         keys: list[Key] = []
         with suppress(NotYaml):  # Helm reports that.
             keys += _list_leaves(json.loads(convert_to_json(text)), ())
-        return not keys or any(map(self._is_named, keys)) or self._differs(without)
+        return not keys or any(map(self._is_named, keys)) or (may_render and self._differs(without))
 
     def suggest_key(self, key: Key) -> str:
         """Return ", did you mean ...?" with the chart's keys that resemble one, or "" if it has none."""
@@ -76,12 +77,16 @@ class ValueUses:
         above = [key[:length] for length in range(len(key))]
         if paths.isdisjoint(above):
             return False
-        parents = {other[:-1] for other in declared}
-        # A mapping such as `podAnnotations` has no fixed keys.
-        is_open = any(each in declared and each not in parents for each in above)
         if key in declared or fields.issuperset(key[max(len(each) for each in above if each in paths) :]):
             return True
-        return is_open and not any(is_misspelling(key[-1], field) for field in fields)
+        return any(map(self._is_open, above)) and not any(is_misspelling(key[-1], field) for field in fields)
+
+    def _is_open(self, mapping: Key) -> bool:
+        """Whether a mapping has no fixed keys, as `podAnnotations` or `resources`: no template names one of its defaults."""
+        paths, fields, declared = self._mentions
+        own = {key for key in declared if key[:-1] == mapping}
+        is_named = any(key[-1] in fields for key in own) or any(path[: len(mapping) + 1] in own for path in paths)
+        return mapping in declared and (not own or (mapping in paths and not is_named))
 
     def _differs(self, other: Chart) -> bool:
         """Whether a variant of the chart renders other lines, apart from random ones such as those of passwords."""

@@ -58,6 +58,9 @@ def read_mentions(chart: Path) -> Mentions:
     found = Mentions(set(), set(), {key for key, _ in _list_keys(files)})
     for prefix, own in charts:
         found.paths.update((*prefix, *switch.strip().split(".")) for switch in _list_switches(own))
+        # Subcharts may include its named templates with their own values, and any chart may include those of a library.
+        is_library = all(Path(path).name.startswith("_") for path in own if path.startswith("templates/"))
+        including = [other for other, _ in charts if is_library or other[: len(prefix)] == prefix]
         for path, text in own.items():
             if path.startswith("charts/"):
                 continue
@@ -65,9 +68,10 @@ def read_mentions(chart: Path) -> Mentions:
             found.fields.update(map(bytes.decode, FIELD.findall(ANY_MENTION.sub(b"", actions))))
             for mention in ANY_MENTION.findall(actions):
                 key = tuple(mention.decode().split(".")[1:])
-                # Each chart may include the named templates of another with its own values, and all share `global`.
-                is_shared = b"define" in actions or key[:1] == ("global",)
-                found.paths.update((*other, *key) for other, _ in charts if is_shared or other == prefix)
+                if key[:1] == ("global",):
+                    found.paths.update((*other, *key) for other, _ in charts)
+                else:
+                    found.paths.update((*other, *key) for other in (including if b"define" in actions else [prefix]))
     return found
 
 
