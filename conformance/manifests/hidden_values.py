@@ -21,6 +21,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, ren
 
 QUOTATION = re.compile(r"""(?<!\w)(["'])((?:\\.|(?!\1)[^\\])*)\1?""")
 """A long one may have lost its end."""
+NUMBER = re.compile(r"(?:(?<=found )|(?<=value: ))-?\d[\d.]{2,}")
+"""A rejected number, such as a password of digits, is quoted without marks."""
 WORD = re.compile(r"\w+")
 
 
@@ -49,6 +51,7 @@ class _Hider:
 
     def hide(self, message: str) -> str:
         """Return a message without the quotations that come from a value."""
+        message = NUMBER.sub(lambda found: HIDDEN if self._is_secret(found[0]) else found[0], message)
         return QUOTATION.sub(lambda found: f"{found[1]}{HIDDEN}{found[1]}" if self._is_secret(found[2]) else found[0], message)
 
     def _is_secret(self, quoted: str) -> bool:

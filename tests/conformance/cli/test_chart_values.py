@@ -131,6 +131,13 @@ def test_a_rejected_field_is_not_quoted_with_a_value(key, code):
     assert (actual, "***" in said, SECRET in said.lower()) == (code, True, False), said
 
 
+@pytest.mark.parametrize("field", ["ports: [{port: {{ .Values.pin }} }]", "externalName: {{ .Values.pin }}"])
+def test_a_rejected_number_is_not_quoted(field):
+    write_chart({"templates/service.yaml": f"apiVersion: v1\nkind: Service\nmetadata: {{name: web}}\nspec:\n  {field}\n"})
+    _, said = check("web", "--set", "pin=7654321")
+    assert ("***" in said, "7654321" in said) == (True, False), said
+
+
 def test_the_rest_of_a_password_is_not_named_as_an_unused_key():
     write_chart({})
     code, said = check("web", "--set", f"replicas=2,{SECRET}=a")
