@@ -141,7 +141,7 @@ def _bound_balancers(bounds: ServerBounds, vrrp: Vrrp | None) -> Iterator[Period
     if vrrp is None or len(hosts) == 1:
         yield from intersect(absences)
         return
-    rise_s = vrrp.machine_s if vrrp.process_s == inf else max(vrrp)
+    rise_s = vrrp.machine_s if vrrp.process_s == inf else max(vrrp.machine_s, vrrp.process_s)
     yield from (period.extend(rise_s) for period in intersect(absences))
     for host, own in faults.items():
         for fault in own:
@@ -168,7 +168,7 @@ def bound_removal(endpoint: Endpoint, *, times_out: bool, is_machine: bool = Fal
     if times_out:  # HAProxy counts the interval from the end of a check.
         seconds += balancing.check_failures * balancing.check_timeout_s
     if endpoint.kind == "vip" and endpoint.vrrp:
-        return endpoint.vrrp.machine_s + (0.0 if is_machine else seconds)
+        return endpoint.vrrp.machine_s + (0.0 if is_machine else seconds + endpoint.vrrp.delay_s)
     return seconds
 
 

@@ -161,6 +161,9 @@ def read_endpoint(plane: Plane, given: GivenEndpoint, *keys: str) -> Endpoint:
         _require_known(given.fallback, backends, (*keys, "fallback"))
         endpoint = replace(endpoint, fallback=tuple(given.fallback))
     balancing = _read_balancing(given, (*keys, "check"))
+    if given.kind == "vip" and (vrrp := endpoint.vrrp) and vrrp.process_s < inf:
+        delay_s = round(vrrp.process_s - vrrp.machine_s - balancing.check_failures * balancing.check_every_s, 3)
+        endpoint = replace(endpoint, vrrp=vrrp._replace(delay_s=max(delay_s, 0.0)))
     return replace(endpoint, balancing=balancing, is_timed=is_timed, has_tunnel=has_tunnel, learns=learns)
 
 

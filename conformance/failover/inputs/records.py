@@ -130,6 +130,8 @@ class Vrrp(NamedTuple):
     """After the loss of its machine: three advertisements and a skew (RFC 5798, Master_Down_Interval)."""
     process_s: float = inf
     """After the end of the balancer on its machine, which only a track_script notices."""
+    delay_s: float = 0.0
+    """For a `vip`, the part of `process_s` that neither its check nor `machine_s` explains, such as a preempt_delay."""
 
 
 @dataclass(frozen=True)
