@@ -37,6 +37,6 @@ def ask_for_access(plane: Plane) -> str:
     if refusal is None:
         return ""
     return (
-        f"give the health check credentials (HAProxy: `crt`, curl: `--cert`), or open {READYZ} under `anonymous` of an "
-        f"AuthenticationConfiguration, since {explain_refusal(refusal)}"
+        f"give the health check credentials (HAProxy: `crt`, curl: `--cert`, a description: `credentials: true`), or open "
+        f"{READYZ} under `anonymous` of an AuthenticationConfiguration, since {explain_refusal(refusal)}"
     )

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 
 MANAGER = "kube-controller-manager"
 SCHEDULER = "kube-scheduler"
-BALANCER = {"kind": "balancer", "check": {"every": "5s", "failures": 2}, "closes-connections": True}
+BALANCER = {"kind": "balancer", "check": {"every": "5s", "failures": 2, "credentials": True}, "closes-connections": True}
 KEEPING = BALANCER | {"closes-connections": False}
 
 

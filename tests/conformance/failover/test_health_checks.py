@@ -64,6 +64,11 @@ CHECKS = {
     "haproxy": (True, RKE2, haproxy(HTTP)),
     "haproxy-version": (True, RKE2, haproxy("option httpchk GET /version")),
     "haproxy-ping": (False, "distribution: k3s", haproxy("option httpchk GET /ping")),
+    "haproxy-ping-of-talos": (True, "distribution: talos", haproxy("option httpchk GET /ping")),
+    "haproxy-root": (True, "", KUBEADM, haproxy("option httpchk GET /")),
+    "haproxy-root-403": (False, "", KUBEADM, haproxy("option httpchk GET /\n  http-check expect status 403")),
+    "haproxy-403": (True, RKE2, haproxy(f"{HTTP}\n  http-check expect status 403")),
+    "haproxy-proxy": (False, RKE2, haproxy(HTTP).replace("check-ssl verify none", "port 3990")),
     "haproxy-certificate": (False, RKE2, haproxy(HTTP, "crt client.pem")),
     "haproxy-token": (False, RKE2, haproxy(f'{HTTP}\n  http-check send hdr Authorization "Bearer {SECRET}"')),
     "haproxy-401": (False, RKE2, haproxy(f"{HTTP}\n  http-check expect status 401")),
@@ -133,6 +138,30 @@ def test_a_check_that_expects_401_shows_that_anonymous_requests_are_refused():
 def test_a_check_with_a_certificate_needs_nothing_first():
     fixes = list_fixes(f"{RKE2}\n{LASTING}", haproxy("option tcp-check", "crt client.pem"))
     assert ("check /readyz" in fixes, "credentials" in fixes) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("keys", "checks_readiness"),
+    [
+        ("endpoint: balancer", True),
+        (f"{RKE2}\nendpoint: balancer", False),
+        (f"{CLOSED}\nendpoint: {{check: {{every: 2s}}}}", False),
+        (f"{RKE2}\nendpoint: {{check: {{credentials: true}}}}", True),
+        (f"{RKE2}\n{CLOSED.replace('false', '/readyz')}", True),
+    ],
+    ids=range(5),
+)
+def test_a_balancer_requests_readyz_by_default_only_if_it_can(keys, checks_readiness):
+    spec = read_spec(write(keys), Limits())
+    assert (spec.plane.endpoint.balancing.checks_readiness, spec.ignorable) == (checks_readiness, ())
+
+
+@pytest.mark.parametrize(("process", "verdict"), [("9s", "holds"), ("2m", "unknown")])
+def test_a_virtual_address_leaves_a_failed_server_no_sooner_than_described(process, verdict):
+    endpoint = f"endpoint: {{kind: vip, check: {{path: /readyz}}, vrrp: {{process: {process}}}}}"
+    story = "failures: []\nstories: {lost: [{lose: kube-apiserver on cp-1}]}\nrequire: {api-writes: 60s}"
+    [result] = check_failover(write(f"{endpoint}\n{story}"), Limits(), seeds=0)
+    assert result.verdict == verdict
 
 
 def test_a_misspelt_value_is_rejected():

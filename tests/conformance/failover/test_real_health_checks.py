@@ -26,9 +26,9 @@ pytestmark = [
 ]
 
 SERVERS = {
-    "refusing": ({"anonymous-auth": "false"}, {"readyz", "livez", "curl", "401-certificate"}),
-    "conditions": ({"authentication-config": "authn.yaml"}, {"livez", "401", "401-certificate"}),
-    "open": ({}, {"401", "401-certificate"}),
+    "refusing": ({"anonymous-auth": "false"}, {"readyz", "livez", "root", "root-403", "curl", "401-certificate"}),
+    "conditions": ({"authentication-config": "authn.yaml"}, {"livez", "root", "root-403", "401", "401-certificate"}),
+    "open": ({}, {"root", "401", "401-certificate"}),
 }
 """The flags of each server, and the checks that it fails. With a certificate, none responds with 401."""
 EXPECT_401 = f"{HTTP}\n  http-check expect status 401"
@@ -36,6 +36,8 @@ OF_HAPROXY = {
     "port": ("option tcp-check", ""),
     "readyz": (HTTP, ""),
     "livez": (HTTP.replace("readyz", "livez"), ""),
+    "root": ("option httpchk GET /", ""),
+    "root-403": ("option httpchk GET /\n  http-check expect status 403", ""),
     "401": (EXPECT_401, ""),
     "401-certificate": (EXPECT_401, "crt client.pem"),
     "certificate": (HTTP, "crt client.pem"),
@@ -98,7 +100,7 @@ def test_a_check_is_a_gap_exactly_if_the_real_server_fails_it(server, tmp_path, 
         plane.lose_quorum()
         wait_until(lambda: not passes_haproxy(texts["certificate"]))
         blind = {name for name in OF_HAPROXY if passed[name] and passes_haproxy(texts[name])}
-    assert blind == {"port", "401"} - expected
+    assert blind == {"port", "401", "root-403"} - expected
     of_server = [f"{KUBEADM}apiServer: {{extraArgs: {flags}}}\n", ONLY_READYZ]
     gaps = {
         name for name, text in texts.items() if "anonymous-auth" in read_spec(write("", text, *of_server), Limits()).ignorable

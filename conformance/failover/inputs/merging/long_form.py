@@ -29,7 +29,7 @@ from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.failover.inputs.flags import LIVENESS, Flags
 from kubeproof.conformance.failover.inputs.merging.clients import merge_clients
 from kubeproof.conformance.failover.inputs.merging.endpoints import choose_endpoint, overlay
-from kubeproof.conformance.failover.inputs.merging.health_checks import note_failing_checks
+from kubeproof.conformance.failover.inputs.merging.health_checks import choose_default_checks, note_failing_checks
 from kubeproof.conformance.failover.inputs.merging.idle_keys import reject_idle_keys, reject_idle_paths
 from kubeproof.conformance.failover.inputs.merging.machines import Inventory
 from kubeproof.conformance.failover.inputs.merging.member_lists import choose_member_list
@@ -118,7 +118,8 @@ def build_long_form(given: Description, written: Field, facts: Facts, release: s
     merge_clients(tree, inventory, facts)
     reject_idle_keys(given, written, tree)
     reject_idle_paths(given, written, facts)
-    note_failing_checks(facts, tree, stated, servers)
+    note_failing_checks(facts, tree, stated, servers, version.distribution)
+    choose_default_checks(facts, tree, servers)
     _hoist_common(tree)
     for name, texts in given.unread.items():
         facts.gaps.setdefault(name, dict.fromkeys(texts))

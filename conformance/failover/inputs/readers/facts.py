@@ -143,8 +143,12 @@ class HealthRequest(NamedTuple):
     path: str
     source: Source
     has_credentials: bool = False
-    accepts_success: bool = True
-    accepts_refusal: bool = False
+    statuses: frozenset[int] = frozenset({200})
+
+    @property
+    def accepts_refusal(self) -> bool:
+        """Whether it passes with 401 or 403, which a server also gives while it is not ready."""
+        return bool(self.statuses - {200})
 
 
 class PatchScope(NamedTuple):

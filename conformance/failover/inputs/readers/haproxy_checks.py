@@ -14,15 +14,21 @@ CHECKS = ("option httpchk", "option ssl-hello-chk", "option tcp-check", "option 
 
 def checks_without_tls(backend: Section, options: Options) -> bool:
     """Whether `option httpchk` sends plain HTTP to the port of the API server, which refuses it."""
-    has_tls = any("ssl" in connect.text.split() for connect in backend.list_values("http-check connect"))
-    return not has_tls and not options.keys() & {"check-ssl", "ssl", "port"}
+    return "port" not in options and not _uses_tls(backend, options)
+
+
+def _uses_tls(backend: Section, options: Options) -> bool:
+    connects = backend.list_values("http-check connect")
+    return bool(options.keys() & {"check-ssl", "ssl"}) or any("ssl" in connect.text.split() for connect in connects)
 
 
 def has_credentials(backend: Section, servers: list[Server]) -> bool:
-    """Whether the checks of all servers have a client certificate or a token."""
+    """Whether the checks of all servers have a client certificate or a token, or leave these to a proxy."""
     requests = [*backend.list_values("option httpchk")[-1:], *backend.list_values("http-check send")]
     has_token = any("authorization" in request.text.lower() for request in requests)
-    return has_token or all("crt" in server.options for server in servers)
+    # An API server has only HTTPS, so plain HTTP on another port goes to a proxy.
+    has_proxy = all("port" in server.options and not _uses_tls(backend, server.options) for server in servers)
+    return has_token or has_proxy or all("crt" in server.options for server in servers)
 
 
 def find_request_line(backend: Section) -> Setting | None:
@@ -37,11 +43,10 @@ def read_request(backend: Section, servers: list[Server], line: Setting) -> Heal
     """Return the request on that line."""
     path = re.search(r"(?:^| )(/[^\s?]*)", line.text)
     expected = " ".join(rule.text for rule in backend.list_values("http-check expect"))
-    accepts_refusal = bool(re.search("40[13]", expected))
-    accepts_success = not re.fullmatch(r"r?status \W*40[13](\W+40[13])*\W*", expected)
-    return HealthRequest(
-        path[1] if path else "/", line.source, has_credentials(backend, servers), accepts_success, accepts_refusal
-    )
+    statuses = {*map(int, re.findall("40[13]", expected))}
+    if not re.fullmatch(r"r?status \W*40[13](\W+40[13])*\W*", expected):
+        statuses.add(200)
+    return HealthRequest(path[1] if path else "/", line.source, has_credentials(backend, servers), frozenset(statuses))
 
 
 def find_check_repair(backend: Section, servers: list[Server]) -> str:

@@ -306,7 +306,8 @@ def _read_script(facts: Facts, script: _Block, instance: _Block, router: Provide
     request = None
     if health:
         code = re.sub(r"(?m)^[ \t]*#.*", "", command)
-        request = HealthRequest(health[0], script.source, bool(CREDENTIALS.search(code)), True, bool(REFUSAL.search(code)))
+        statuses = frozenset({200, *map(int, REFUSAL.findall(code))})
+        request = HealthRequest(health[0], script.source, bool(CREDENTIALS.search(code)), statuses)
         if request.accepts_refusal:
             router.check_repair = "let keepalived's script accept only the status 200 of /readyz"
     router.keys["check"] = {
@@ -365,8 +366,8 @@ def _read_check(facts: Facts, check: _Block, *, has_certificate: bool) -> Tree:
     url = " ".join(line.argument for line in check.list_entries("url"))
     request = None
     if health := HEALTH.search(url):
-        accepts_refusal = bool(REFUSAL.search(url))
-        request = HealthRequest(health[0], check.source, has_certificate, not accepts_refusal or "200" in url, accepts_refusal)
+        statuses = frozenset(map(int, re.findall(r"\b(?:200|40[13])\b", url) or [200]))
+        request = HealthRequest(health[0], check.source, has_certificate, statuses)
     retries = facts.read_number("retry", check.get("retry", "nb_get_retry"), Value(1, MANUAL))
     pauses = (
         check.read_number(facts, "delay_loop", 60, least=0.1),
