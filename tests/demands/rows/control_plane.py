@@ -3,6 +3,7 @@
 from tests.demands.table import Case, Demand, NoDemand
 
 ZONES = "zones: {a: {control-plane: 3, workers: 1}}"
+TWO_ZONES = "zones: {a: {control-plane: 3, workers: 1}, b: {workers: 1}}"
 ALL = "[etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kubelet]"
 SLOW_ETCD = "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\ncontrolPlaneEndpoint: api:6443\n"
 SLOW_ETCD += "etcd: {local: {extraArgs: {election-timeout: 20000}}}"
@@ -137,8 +138,8 @@ ROWS = {
         failover("endpoint: {used-by: [kube-scheduler]}; node-endpoint: local", 3, "used-by"),
     ),
     "description endpoint.zone": Demand(
-        failover("endpoint: {zone: b}", 0, step="{lose: zone a, for: 1m}"),
-        failover("endpoint: {zone: b}", 1, step="{lose: zone b}"),
+        failover("", 0, step="{lose: zone b}", machines=TWO_ZONES),
+        failover("endpoint: {zone: b}", 1, step="{lose: zone b}", machines=TWO_ZONES),
         refused("kind: lease, zone: a", "zone"),
     ),
     "description endpoint.backends": of_endpoint(
@@ -215,11 +216,7 @@ ROWS = {
         failover(UNREAD, 2, "the file of nginx"),
         "Each entry is itself a gap, so it needs nothing in the cluster to apply to.",
     ),
-    "description ignore": Demand(
-        failover(UNREAD, 2),
-        failover(f"{UNREAD}; ignore: [nginx]", 0),
-        failover(f"{UNREAD}; ignore: [ngnix]", 2, "nginx"),
-    ),
+    "description ignore": NoDemand("It waives a gap. An entry that matches none waives nothing, so a misspelling hides nothing."),
     "description machines.flags": Demand(
         with_machine("require: {leader: 60s}", 0, step="{lose: cp-2}"),
         with_machine("require: {leader: 60s}", 1, first="flags: {kube-scheduler: {leader-elect: false}}", step="{lose: cp-2}"),

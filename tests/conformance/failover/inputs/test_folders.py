@@ -167,7 +167,7 @@ def test_a_damaged_file_of_the_control_plane_is_not_ignored(text):
         BALANCER | {"lb/haproxy.cfg": HAPROXY.replace("api", "masters").replace("6443", "6379")},
         BALANCER | {"kubeadm.yaml": "apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration"},
     ],
-    ids=["no file about etcd", "one balancer", "two servers", "a guessed backend", "kubeadm without an endpoint"],
+    ids=["one balancer", "no file about etcd", "two servers", "a guessed backend", "kubeadm without an endpoint"],
 )
 def test_the_servers_of_a_balancer_are_a_gap_if_it_matters_what_they_run(texts):
     assert "zones" in read(texts).ignorable

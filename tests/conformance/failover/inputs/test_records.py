@@ -134,8 +134,10 @@ def test_an_operator_waits_for_its_lease_or_its_only_pod(tmp_path, operator, sec
 
 
 def test_what_was_not_read_cannot_be_accepted(tmp_path):
-    [result] = check(tmp_path, failures=["worker"], accept=["lose worker-1"], require={"pods-replaced": "1h"})
-    assert (result.verdict, result.details.accepted) == ("unknown", None)
+    path = write(tmp_path, failures=["worker"], accept=["lose worker-1"], require={"pods-replaced": "1h"})
+    row, limit = check_failover([path], Limits(), seeds=0)
+    assert (row.details.accepted, limit.verdict) == (None, "unknown")
+    assert "no workload has pods" in limit.message
 
 
 @pytest.mark.parametrize(("zones", "warns"), [((1, 1), False), ((1, 1, 1), True)])
