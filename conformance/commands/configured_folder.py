@@ -40,11 +40,18 @@ def find_nearest(start: str | Path) -> Path | None:
     for folder in (origin, *origin.parents):
         if _is_shared(folder) and folder != Path.cwd():
             break
-        if os.path.isfile(folder / OWN_FILE) or _may_have_table(folder / FILE):
+        if find_in_folder(folder):
             return Path(os.path.relpath(folder))
         if os.path.lexists(folder / ".git"):
             break
     return None
+
+
+def find_in_folder(folder: Path) -> Path | None:
+    """Return the file with the configuration in a folder, even if that is not valid."""
+    if os.path.isfile(folder / OWN_FILE):
+        return folder / OWN_FILE
+    return folder / FILE if _may_have_table(folder / FILE) else None
 
 
 def _is_shared(folder: Path) -> bool:

@@ -45,7 +45,7 @@ from kubeproof.conformance.manifests.incidents.results import (
 )
 from kubeproof.conformance.manifests.incidents.values import ValuesFinder
 from kubeproof.conformance.manifests.joints import Joint, Member, Sharing, relates_applications, share_invariants
-from kubeproof.conformance.manifests.ledger import record, record_values
+from kubeproof.conformance.manifests.ledger import record, record_applications, record_values
 from kubeproof.conformance.manifests.left_out import (
     describe,
     is_accepted,
@@ -216,6 +216,7 @@ def prepare_applications(
     if base:
         explorer = base.explorer = base.explorer or explorer
     record(account_for_applications(invariants, applications))
+    record_applications(new for new, _ in versions)
     if any(application.chart for application in applications):  # Helm takes it for the release, wherever the objects go.
         record_values("namespace", filter(None, [settings.namespace]))
     entries = [*map(Application, other_entries)]

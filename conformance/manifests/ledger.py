@@ -5,17 +5,27 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 
-_ACCOUNT: ContextVar[Account | None] = ContextVar("account", default=None)
+
+@dataclass(slots=True)
+class Ledger(Account):
+    """The account of a reading, and the applications that it has selected."""
+
+    applications: list[Application] = field(default_factory=list)
+
+
+_ACCOUNT: ContextVar[Ledger | None] = ContextVar("account", default=None)
 
 
 @contextmanager
-def open_ledger() -> Iterator[Account]:
+def open_ledger() -> Iterator[Ledger]:
     """Yield an account that gets all that is recorded in a block."""
-    token = _ACCOUNT.set(account := Account())
+    token = _ACCOUNT.set(account := Ledger())
     try:
         yield account
     finally:
@@ -26,6 +36,12 @@ def record(other: Account) -> None:
     """Add to the account of the enclosing `open_ledger`, if there is one."""
     if account := _ACCOUNT.get():
         account.extend(other)
+
+
+def record_applications(applications: Iterable[Application]) -> None:
+    """Record the applications that are checked."""
+    if account := _ACCOUNT.get():
+        account.applications += applications
 
 
 def record_values(key: str, values: Iterable[str]) -> None:

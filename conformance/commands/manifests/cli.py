@@ -127,13 +127,7 @@ def manifests(out: Path | None, jobs: int | None, cluster: Cluster | None, repor
         if project := read_project(folder):
             options.kinds = project.kinds
             options.release = options.release or project.release
-
-        def is_complete() -> bool:
-            from kubeproof.conformance.commands.manifests.completeness import has_all_manifests
-
-            return project is not None and has_all_manifests(options, project, folder, limits)
-
-        return check_manifests(options, execution, invariants, accepted, limits, has_all_manifests=is_complete)
+        return check_manifests(options, execution, invariants, accepted, limits, configured=folder)
 
     found = collect_results(options.subject, explore_events, report.make_limits())
     return report.end(report.take(job.run(Limits()), job.present) for job in generate_event_jobs(found))

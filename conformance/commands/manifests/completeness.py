@@ -8,21 +8,19 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from kubeproof.conformance.commands.configuration import expand_patterns
+from kubeproof.conformance.commands.configuration import expand_patterns, read_project
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 
-if TYPE_CHECKING:
-    from kubeproof.conformance.commands.verify.project import Project
 
-
-def has_all_manifests(options: ManifestsOptions, project: Project, folder: Path, limits: Limits) -> bool:
+def has_all_manifests(options: ManifestsOptions, folder: Path, limits: Limits) -> bool:
     """Return whether some options read the objects of all entries of a configuration, or of its folder if it has none."""
-    entries = [ManifestsOptions(files=[entry]) if isinstance(entry, str) else entry for entry in project.manifests or ["."]]
+    project = read_project(folder)
+    listed = project.manifests if project else []
+    entries = [ManifestsOptions(files=[entry]) if isinstance(entry, str) else entry for entry in listed or ["."]]
     if any(map(_alters_objects, (options, *entries))):
         return False
     paths = [str(folder / path) for entry in entries for path in expand_patterns(entry.files, folder)]

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from kubeproof.conformance.commands.execution import Execution
@@ -37,13 +38,14 @@ def check_manifests(
     accepted: Sequence[Acceptance],
     limits: Limits,
     *,
-    has_all_manifests: Callable[[], bool] | None = None,
+    configured: Path | None = None,
 ) -> list[Result]:
     """Return a result for each event. The invariants of the options are added to `invariants`. Raises InvalidInput.
 
-    If the invariants, kinds and acceptances are those of a configuration, `has_all_manifests` tells whether it has no other
-    files to which they could apply.
+    If the invariants, kinds and acceptances come from a `configured` folder, they may be meant for other files of that.
     """
+    from kubeproof.conformance.commands.manifests.completeness import has_all_manifests
+    from kubeproof.conformance.commands.manifests.inner_configurations import list_inner_configurations
     from kubeproof.conformance.manifests.accepted import track_usage
     from kubeproof.conformance.manifests.checking import check_applications
     from kubeproof.conformance.manifests.demands import (
@@ -60,16 +62,18 @@ def check_manifests(
     with track_usage() as usage, open_ledger() as ledger:
         results = check_applications(options, limits, (*invariants, *typed), accepted, **_describe_execution(options, execution))
     if not options.deployed:
-        entries = usage.select_named(accepted) if has_all_manifests else accepted
+        entries = usage.select_named(accepted) if configured else accepted
         warn_of_unneeded(results, [*entries, *usage.annotated], usage, has_all_events=not options.events)
     demands = [*list_setting_demands(options, results), *list_change_demands(options)]
     demands += list_invariant_demands(typed, ledger, results, allows_guards=False)
-    has_all_events = not (has_all_manifests and options.events)
+    if configured:
+        demands += list_inner_configurations(options.files, ledger.applications, configured)
+    has_all_events = not (configured and options.events)
     # Whoever chooses the events of one run means to omit the other events of an invariant.
     resolved = [replace(each.resolve(), events=() if options.events else each.events) for each in invariants]
     shared = [*list_invariant_demands(resolved, ledger, results, has_all_events=has_all_events)]
     shared += list_kind_demands(options.kinds)
-    if not ledger.used.issuperset(shared) and (has_all_manifests is None or has_all_manifests()):
+    if not ledger.used.issuperset(shared) and (not configured or has_all_manifests(options, configured, limits)):
         demands += shared
     return [*results, *report_demands(demands, ledger, results)]
 

@@ -10,6 +10,7 @@ from msgspec import structs
 from kubeproof.conformance.commands.configuration import HERE, read_project
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.manifests.completeness import has_all_manifests
+from kubeproof.conformance.commands.manifests.inner_configurations import list_inner_configurations
 from kubeproof.conformance.commands.manifests.job import parse_invariants
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.verify.project import Project
@@ -19,6 +20,7 @@ from kubeproof.conformance.manifests.demands import (
     list_setting_demands,
     report_demands,
 )
+from kubeproof.conformance.manifests.ledger import Ledger
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
@@ -33,7 +35,7 @@ class CheckedEntry(NamedTuple):
     """An entry of `manifests`, what its reading has recorded, its results, and with a base its own invariants there."""
 
     options: ManifestsOptions
-    ledger: Account
+    ledger: Ledger
     results: Sequence[Result]
     former: Sequence[Invariant] | None
 
@@ -42,6 +44,7 @@ def report_own_demands(project: Project, entries: Sequence[CheckedEntry]) -> Ite
     """Yield a result for each demand of an entry of `manifests` that its run has left."""
     for options, ledger, results, former in entries:
         demands = [*_list_new_demands(parse_invariants(options), former, ledger, results)]
+        demands += list_inner_configurations(options.files, ledger.applications, HERE)
         if former is None:  # A pull request reads only what has changed.
             # A configuration outlives its applications, so a wildcard may be meant for future ones. It hides nothing until then.
             literal = [pattern for pattern in options.exclude if "*" not in pattern]
@@ -90,7 +93,7 @@ def _list_new_demands(
 def _is_complete(project: Project, first: ManifestsOptions, limits: Limits) -> bool:
     """Whether the run has all manifests of the configuration. `verify FILE` may have only some."""
     whole = read_project(HERE) or project
-    return whole.manifests == project.manifests or has_all_manifests(first, whole, HERE, limits)
+    return whole.manifests == project.manifests or has_all_manifests(first, HERE, limits)
 
 
 def report_unread_invariants(results: Sequence[Result]) -> list[Result]:

@@ -89,6 +89,25 @@ def test_files_of_two_configurations_are_refused():
     assert (code, "two configurations" in output) == (3, True)
 
 
+@pytest.mark.parametrize(
+    ("command", "entries", "code"),
+    [
+        ("manifests . --event install", "", 2),
+        ("manifests . --event install --exclude shop", "", 0),
+        ("verify .", "", 2),
+        ("verify", '{files = ".", events = "install"}', 2),
+        ("verify", '{files = ".", events = "install", exclude = "shop"}', 0),
+        ("verify", '{files = "shop", events = "install"}', 0),
+    ],
+)
+def test_a_configuration_inside_a_checked_folder_is_not_passed_over(command, entries, code):
+    write({"shop/kubeproof.toml": RULE, "shop/deploy/web.yaml": WEB, "other/web.yaml": dump(make_web(1, "other"))})
+    if entries:
+        write({"kubeproof.toml": f"manifests = [{entries}]"})
+    actual, output = verify(command)
+    assert (actual, "run `kubeproof verify shop`" in output) == (code, code == 2)
+
+
 @pytest.mark.parametrize("entry", [ENTRY, ""], ids=["listed", "unlisted"])
 def test_a_shared_invariant_may_be_idle_only_if_there_are_other_manifests(entry):
     write({"kubeproof.toml": entry + MISSPELT, "deploy/web.yaml": WEB})
