@@ -33,7 +33,7 @@ Build = Callable[[Scenario], Model]
 IDLE_FIX = "change the other settings so that it can apply, or remove it"
 LIMITS = (
     *("candidates", "capacity", "window", "page_bytes", "apply_bytes", "command_bytes", "batch_bytes", "snapshot_count"),
-    *("writes", "ticks", "request_timeout", "recovery_deadline", "last_lease_duration", "last_renew_deadline"),
+    *("writes", "request_timeout", "recovery_deadline", "last_lease_duration", "last_renew_deadline"),
     *("lease_duration", "renew_deadline", "retry_period"),
 )
 GUARDS = (
@@ -42,6 +42,11 @@ GUARDS = (
 )
 CHECKS = ("open_ranges", "keep_values", "unknown_sort", "delivery")
 """These three kinds of setting are in force even if no step changes, as when no message reaches a limit in bytes."""
+GUARDED = {
+    "fencing": "resource",
+    **dict.fromkeys(("release_only_own", "release_gets_first", "cancel_before_release"), "release_on_cancel"),
+}
+"""The option that turns on what a guard protects. A guard is not in force in a system that has this option off."""
 
 
 def list_scenario_demands(
@@ -108,7 +113,10 @@ def find_used(
     refined = account.details.refines or {}
     checked = [id_ for id_ in account.checked if id_ not in refined or any(refined[id_].actions.values())]
     used = {Demand(kind, id_) for id_ in checked for kind in (DemandKind.PROPERTY, DemandKind.HAZARD)}
-    return used | {*find_used_settings(demands, scenario, search, limits)}
+    used.update(find_used_settings(demands, scenario, search, limits))
+    if scenario.options.get("delivery") and not refined:  # Only the check against a specification reads this option.
+        used.discard(Demand(DemandKind.VALUE, "delivery"))
+    return used
 
 
 def find_used_settings(
@@ -166,7 +174,9 @@ def _reads_argument(scenario: Scenario, key: str) -> bool:
 
 def _vary(scenario: Scenario, key: str) -> list[Scenario]:
     """Return the scenario without what a setting turns on, or with another amount of it. It may turn nothing on."""
-    if key in (*LIMITS, *GUARDS, *CHECKS):
+    parameters = inspect.signature(scenario.maker()).parameters
+    guards_nothing = GUARDED.get(key) in parameters and not scenario.options.get(GUARDED[key])
+    if key in (*LIMITS, *GUARDS, *CHECKS) and not guards_nothing:
         return []
     if key in scenario.bugs:
         return [structs.replace(scenario, bugs=[bug for bug in scenario.bugs if bug != key])]
@@ -174,7 +184,6 @@ def _vary(scenario: Scenario, key: str) -> list[Scenario]:
         # A number only configures the library, which has received it.
         name = key.removeprefix(OF_NODE)
         return [_change(scenario, "node_options", name, False)] if scenario.node_options[name] is True else []
-    parameters = inspect.signature(scenario.maker()).parameters
     if scenario.size.get(key) and parameters[key].default == 0:
         # 0 can also mean no limit, and then equals any amount that is large enough.
         return [_change(scenario, "size", key, amount) for amount in (0, 2 if scenario.size[key] == 1 else 1)]

@@ -89,6 +89,21 @@ def test_a_limit_a_check_or_a_guard_need_not_change_a_step(name, tmp_path):
     assert kubeproof.explore(shutil.copy(find_shipped(name), tmp_path), jobs=1)
 
 
+@pytest.mark.parametrize(
+    ("system", "setting"),
+    [
+        ("election", {"fencing": True}),
+        ("election", {"release_only_own": True}),
+        ("election", {"ticks": 3}),
+        ("watch", {"delivery": True}),
+    ],
+)
+def test_a_limit_a_check_or_a_guard_needs_what_it_is_about(system, setting, tmp_path):
+    size = {"election": "{candidates: 1}", "watch": "{members: 1}"}[system]
+    outcome = kubeproof.explore(write(tmp_path, "s.yaml", f"system: {system}\nsize: {size}\n"), jobs=1, **setting)
+    assert (outcome.verdict, f"the setting {next(iter(setting))} changes nothing" in outcome.message) == (Verdict.UNKNOWN, True)
+
+
 def test_a_fault_needs_only_one_of_the_seeds():
     runs = [kubeproof.simulate(seed=seed, events=150, faults=["membership"]) for seed in range(1, 7)]
     seed = next(seed for seed in range(1, 6) if runs[seed - 1] and not runs[seed])
