@@ -62,7 +62,7 @@ def account_for_plan(plan: Plan, samples: Sequence[Record]) -> Account:
     """Return the demands of a plan's keys, and those that its runs without faults have used."""
     objects = [manifest.value for manifest in plan.setup]
     objects += [write.new for record in samples for write in record.writes if write.new]
-    account = Account()
+    account = Account(demands=[*plan.unused])
     pods = [value for value in objects if value["kind"] == "Pod"]
     images = {at(each, "image") for pod in pods for key in ("initContainers", "containers") for each in items(pod, "spec", key)}
     for rule in plan.images:

@@ -8,12 +8,17 @@ from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.failover.inputs.description import Description
+from kubeproof.conformance.operators.plan import KEYS
+from kubeproof.conformance.operators.plan.deploy import DEPLOY_KEYS
+from kubeproof.conformance.operators.plan.steps import MODIFIERS
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.invariants.reading import InvariantTable
 
 COMMANDS = {**cli.commands, **{f"conform {name}": command for name, command in cli.commands["conform"].commands.items()}}
 FILES = {"kubeproof.toml": Project, "description": Description, "scenario": Scenario}
 """The files whose keys are options, too."""
+PLAN_KEYS = (*KEYS, *(f"deploy.{key}" for key in DEPLOY_KEYS), *(f"steps.{key}" for key in MODIFIERS))
+"""Those of an operator's plan, whose reader has no Struct."""
 
 
 def list_options():
@@ -59,4 +64,5 @@ def list_declared():
     declared += [
         f"kubeproof.toml {'.'.join(path)}" for path in list_keys(inspect.type_info(InvariantTable), ("invariants",), set())
     ]
+    declared += [f"plan {key}" for key in PLAN_KEYS]
     return declared

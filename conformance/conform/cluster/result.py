@@ -229,7 +229,7 @@ def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> 
     if not agenda.is_default:
         for case in agenda.cases:
             problem = f"the plan {case.name} has not run to its end, since it needs {campaign.skipped.get(case.name)}"
-            account.demands.append(Demand(DemandKind.FILE, case.name, problem, "give the cluster that, or omit the plan"))
+            account.demands.append(Demand(DemandKind.FILE, case.name, problem, "provide that, or omit the plan"))
     account.demands += map(demand_family, agenda.families)
     if target.scheduler != DEFAULT_SCHEDULER:
         problem = f"no scheduler has bound the pods of --scheduler-name {target.scheduler}"

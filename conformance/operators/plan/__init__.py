@@ -22,6 +22,7 @@ from kubeproof.conformance.operators.plan.deploy import DeployReader
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
 from kubeproof.conformance.operators.plan.steps import StepReader, format_step
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.releases import check_release
@@ -75,6 +76,8 @@ class Plan(NamedTuple):
     container: OwnContainer | None = None
     entries: tuple[int, ...] = ()
     """The position of each step in the plan's list. The objects of one file share it."""
+    unused: tuple[Demand, ...] = ()
+    """The values of `deploy` that no chart uses."""
 
     def make_operator(self, command: Sequence[str], service_account: str | None = None) -> Operator:
         """Return what all tests of a command share."""
@@ -128,8 +131,9 @@ class _Reader(FieldReader):
         reader = StepReader(self.file, self.origin, namespace)
         setup = [manifest for field, item in self.list_items(value, "setup") for manifest in reader.load_manifests(field, item)]
         container = None
+        unused: list[Demand] = []
         if "deploy" in value:
-            installed, container = DeployReader(self.file, self.origin).read_deploy(("deploy",), value["deploy"])
+            installed, container, unused = DeployReader(self.file, self.origin).read_deploy(("deploy",), value["deploy"])
             setup = installed + setup
             origin = Origin(self.file, self.origin.find_line("deploy"))
             setup += [Manifest(missing, origin) for missing in define_missing([manifest.value for manifest in setup])]
@@ -169,6 +173,7 @@ class _Reader(FieldReader):
             self.read_release(value.get("release")),
             container=container,
             entries=tuple(entries),
+            unused=tuple(unused),
         )
 
     def read_release(self, value: Any) -> str | None:

@@ -9,10 +9,12 @@ from typing import Any
 from kubeproof.conformance.operators.harness.inputs import OwnContainer
 from kubeproof.conformance.operators.installation import RELEASE_NAME, list_containers, render_installation, replace_container
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
+from kubeproof.conformance.operators.plan.values import list_unused_values
+from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, Chart
 from kubeproof.impl.apiserver.strategy import Object
 
 DEPLOY_KEYS = ("from", "values", "set", "release", "namespace", "container", "args", "files")
@@ -21,10 +23,10 @@ DEPLOY_KEYS = ("from", "values", "set", "release", "namespace", "container", "ar
 class DeployReader(FieldReader):
     """Reads the keys of `deploy`."""
 
-    def read_deploy(self, field: Field, value: Any) -> tuple[list[Manifest], OwnContainer]:
-        """Read the operator's installation, and the container for which the command stands in."""
+    def read_deploy(self, field: Field, value: Any) -> tuple[list[Manifest], OwnContainer, list[Demand]]:
+        """Read the operator's installation, the container for which the command stands in, and the values that nothing uses."""
         given = self.read_mapping(field, value, DEPLOY_KEYS) if isinstance(value, dict) else {"from": value}
-        manifests = self.render_deploy(field, given)
+        manifests, unused = self.render_deploy(field, given)
         containers = list_containers(manifests)
         if not containers:
             raise self.make_error(field, "expected a chart, a kustomization or manifests with a Deployment or StatefulSet")
@@ -40,9 +42,9 @@ class DeployReader(FieldReader):
             takes_arguments=self.read_switch((*field, "args"), given.get("args", True)),
             files={path: os.path.abspath(self.read_path((*field, "files", path), file)) for path, file in files.items()},
         )
-        return replace_container(manifests, own)
+        return *replace_container(manifests, own), unused
 
-    def render_deploy(self, field: Field, given: Object) -> list[Manifest]:
+    def render_deploy(self, field: Field, given: Object) -> tuple[list[Manifest], list[Demand]]:
         paths = [self.read_path((*field, *keys), item) for keys, item in self.list_items(given, "from")]
         value_files = [self.read_path((*field, *keys), item) for keys, item in self.list_items(given, "values")]
         values = given.get("set")
@@ -52,8 +54,10 @@ class DeployReader(FieldReader):
         if not (isinstance(release, str) and RELEASE_NAME.fullmatch(release)):
             expected = "the name of a Helm release, with at most 53 lower-case letters, digits, dots and hyphens"
             raise self.make_error((*field, "release"), f"expected {expected}, got {describe_value(release)}")
+        charts = [Chart(path, (*value_files,), release=release) for path in paths if os.path.isfile(os.path.join(path, CHART))]
         for key in ("set", "values", "release"):
-            if given.get(key) and not any(os.path.isfile(os.path.join(path, CHART)) for path in paths):
+            if given.get(key) and not charts:
                 raise self.make_error((*field, key), "expected it only with a chart")
         namespace = self.read_name((*field, "namespace"), given.get("namespace", "default"))
-        return [manifest for path in paths for manifest in render_installation(path, namespace, value_files, values, release)]
+        manifests = [each for path in paths for each in render_installation(path, namespace, value_files, values, release)]
+        return manifests, [*list_unused_values(charts, values or {}, namespace)] if charts else []

@@ -94,7 +94,7 @@ class ApiServerPresenter(Presenter[ApiServerDetails]):
             return "raise that limit, or test less, such as with --no-races or a shorter --duration"
         if any(row.name == NUMERIC_VERSIONS for row in self.details.features):
             return "compare its responses instead, with `kubeproof record kubernetes-answers`"
-        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):  # Only `--require` is unmet.
+        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):  # Only a demand is unmet, which has its own fix.
             return ""
         return "look for the cause in the logs of the API server and its store; if they are only slow, raise --timeout"
 

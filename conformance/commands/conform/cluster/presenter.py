@@ -48,8 +48,9 @@ class ClusterPresenter(Presenter[ClusterDetails]):
         return map(_describe_difference, self.details.causes)
 
     def advise_on_gaps(self) -> str:
-        if self.details.skipped_plans and all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):
-            return "give the cluster what the skipped plans need, or name only the plans that it can run"
+        if all(gap.kind is GapKind.UNCHECKED for gap in self.result.gaps):  # Nothing has failed, and a demand has its own fix.
+            advice = "give the cluster what the skipped plans need, or name only the plans that it can run"
+            return advice if self.details.skipped_plans else ""
         return (
             "if a policy of the cluster refuses a write, exempt the namespaces with the label kubeproof.io/run; "
             "otherwise look for the cause in the cluster's logs, and if it is slow, raise --patience or lower --jobs"

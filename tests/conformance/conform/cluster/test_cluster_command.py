@@ -174,7 +174,8 @@ def test_what_is_absent_is_skipped():
     with serving(serve_less, without=("kube-scheduler", "statefulset-controller", "namespace-controller")) as api:
         tested = conform("binding", "job", "ordinals", "scaling.yaml", patience_s=8)
         assert not list_leftovers(api)
-    assert tested
+    assert tested.verdict == "unknown"
+    assert "the plan binding has not run to its end, since it needs kube-scheduler" in tested.text
     assert "kube-scheduler and statefulset-controller did not react" in tested.text
     assert tested.skipped_plans == {
         "binding": "kube-scheduler",

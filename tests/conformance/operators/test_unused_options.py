@@ -1,0 +1,35 @@
+"""What tests/demands has no place for: a stub that nothing dials, and a selection among the tests of a configuration."""
+
+import json
+import sys
+
+import pytest
+
+from tests.attacks.inputs import run_once_without_faults
+from tests.commands import run
+from tests.conformance.operators.harness import widgets
+from tests.conformance.operators.harness.test_pod import needs_namespaces
+
+QUICK = ["operator", "plan.yaml", "--replay", "no fault", "--patience", "0.3", "--jobs", "1"]
+
+
+@pytest.fixture
+def folder(tmp_path):
+    plan = {"nodes": 1, "setup": [widgets.DEFINITION], "steps": [{"create": widgets.CREATE.value}]}
+    (tmp_path / "plan.yaml").write_text(json.dumps(plan))
+    return tmp_path
+
+
+@needs_namespaces
+def test_a_stub_that_nothing_dials_is_named_without_its_command(folder):
+    stub = f"db:5432={sys.executable} --password=hunter2"
+    done = run([*QUICK, "--stub", stub, "--", *widgets.COMMAND], folder, patches=(run_once_without_faults,))
+    assert done.returncode == 2
+    assert "the operator has never connected to --stub db:5432" in done.stdout
+    assert "hunter2" not in done.stdout
+
+
+def test_the_command_line_may_select_among_the_tests_of_an_entry(folder):
+    entry = f'[[operators]]\nplan = "plan.yaml"\ncommand = {json.dumps(widgets.COMMAND)}\npairs = true\n'
+    (folder / "kubeproof.toml").write_text(entry)
+    assert run(QUICK, folder, patches=(run_once_without_faults,)).returncode == 0
