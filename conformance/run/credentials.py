@@ -28,8 +28,9 @@ _FORMS = (
     r"\b(?:Bearer|Basic) ((?![a-z]+\b)[\w.~+/=-]{8,})",
     r"https?://([^\s/:@?#]++)(?=@)",  # Code hosts take a token in place of the user.
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
-    rf"""{NAME_END}(?:=|\\*+["']: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
+    rf"""{NAME_END}(?:=|(?:\\*+["'])?: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{NAME_END}=([^\s"'\\&]++)""",
+    r"""(?:Password|Token):(?!nil\b|[&*])([^\s"'\\}]++)""",  # a field of a struct that Go has printed, unless it is a pointer
     rf"(?m:^) *+[\w.-]{{0,60}}{NAME_END} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )
 CREDENTIAL = "|".join(_FORMS)
