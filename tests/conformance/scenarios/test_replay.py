@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.plan import draw_plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
+from tests.commands import run
 from tests.recorded import EXTERNAL, TESTDATA, skip_without
 from tests.timing import expire_after
 
@@ -421,3 +422,9 @@ def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[st
         result = written(tmp_path, lines)
         assert result.verdict in Verdict
         assert "\n" not in result.message
+
+
+@pytest.mark.parametrize("flag", ["--node", "--model"])
+def test_an_empty_node_or_model_is_refused(flag: str) -> None:
+    done = run(["replay", "tests/conformance/interactive/saved/raft.ndjson", flag, ""], ROOT)
+    assert (done.returncode, f"{flag} is empty" in done.stderr) == (3, True)
