@@ -16,7 +16,7 @@ from pathlib import Path
 
 from kubeproof.conformance.operators.harness.inputs import OwnContainer
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE
+from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import require_address
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities
@@ -43,12 +43,15 @@ def render_installation(
     value_files: Sequence[str] = (),
     values: Object | None = None,
     release: str = GUESSED_RELEASE,
+    kubernetes: ReleaseChoice = DEFAULT_CHOICE,
 ) -> list[Manifest]:
     """Return what an installation into a namespace leaves in a cluster. Raises InvalidInput."""
     source: str | Printed = path
     if Path(path, CHART).is_file():
-        chart = Chart(path, tuple(value_files), options=("--include-crds",), release=release)
-        source = render_chart(chart._replace(capabilities=Capabilities(DEFAULT_CHOICE)), Limits(), values, namespace)
+        chart = Chart(
+            path, tuple(value_files), options=("--include-crds",), release=release, capabilities=Capabilities(kubernetes)
+        )
+        source = render_chart(chart, Limits(), values, namespace)
     elif Path(path).is_dir() and find_kustomization(Path(path)):
         source = render_kustomization(path, Limits())
     manifests = [require_address(manifest) for manifest in read_manifests([source], Limits()) if _remains(manifest.value)]

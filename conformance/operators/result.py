@@ -73,7 +73,7 @@ DIFF_LINES = 20
 def check_operator(file: str, command: Sequence[str], options: Options, limits: Limits) -> Result:
     """Run the campaign of a plan. Raises InvalidInput, also if the operator fails without a fault."""
     options.require_valid()
-    plan = read_plan(file)
+    plan = read_plan(file, options.name_release)
     if not (command and command[0]):
         raise InvalidInput(file, None, "expected the command that starts the operator")
     if plan.hazards:

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, OwnContainer, Step
@@ -25,7 +25,7 @@ from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.releases import check_release
+from kubeproof.conformance.run.releases import check_release, choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, read_documents
@@ -54,6 +54,9 @@ KEYS = (
 )
 NODES_MAX = 50
 VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+
+NameRelease = Callable[[str | None], str | None]
+"""Takes the release of a plan, and returns the one in which it runs. The charts of `deploy` are rendered for that."""
 
 
 class Plan(NamedTuple):
@@ -99,7 +102,7 @@ class Plan(NamedTuple):
         )
 
 
-def read_plan(file: str) -> Plan:
+def read_plan(file: str, name_release: NameRelease | None = None) -> Plan:
     """Read a plan and the files that it names. Raises InvalidInput with the file, the line and the field."""
     if file == "-":
         raise InvalidInput(file, None, "expected the file of a plan: it names others relative to itself")
@@ -108,7 +111,7 @@ def read_plan(file: str) -> Plan:
         raise InvalidInput(file, None, f"expected a plan, which is one YAML document, got {len(documents)}")
     reader = _Reader(file, documents[0].origin)
     reader.require_unique_keys((), documents[0])
-    return reader.read_document(documents[0].value)
+    return reader.read_document(documents[0].value, name_release)
 
 
 def parse_plan(value: Object, name: str) -> Plan:
@@ -119,7 +122,7 @@ def parse_plan(value: Object, name: str) -> Plan:
 class _Reader(FieldReader):
     """Reads a whole plan."""
 
-    def read_document(self, value: Any) -> Plan:
+    def read_document(self, value: Any, name_release: NameRelease | None = None) -> Plan:
         if not isinstance(value, dict) or "apiVersion" in value:
             raise self.make_error(
                 (), f"expected a plan with `steps`, got {'a manifest' if isinstance(value, dict) else describe_value(value)}"
@@ -132,8 +135,12 @@ class _Reader(FieldReader):
         setup = [manifest for field, item in self.list_items(value, "setup") for manifest in reader.load_manifests(field, item)]
         container = None
         unused: list[Demand] = []
+        release = self.read_release(value.get("release"))
         if "deploy" in value:
-            installed, container, unused = DeployReader(self.file, self.origin).read_deploy(("deploy",), value["deploy"])
+            kubernetes = choose_release(name_release(release) if name_release else release)
+            installed, container, unused = DeployReader(self.file, self.origin).read_deploy(
+                ("deploy",), value["deploy"], kubernetes
+            )
             setup = installed + setup
             origin = Origin(self.file, self.origin.find_line("deploy"))
             setup += [Manifest(missing, origin) for missing in define_missing([manifest.value for manifest in setup])]
@@ -170,7 +177,7 @@ class _Reader(FieldReader):
             frozenset(self.read_group_id(field, item) for field, item in self.list_items(value, "accept")),
             self.read_replaced(self.list_items(value, "replaces")),
             self.read_hazards(value.get("hazards")),
-            self.read_release(value.get("release")),
+            release,
             container=container,
             entries=tuple(entries),
             unused=tuple(unused),

@@ -12,7 +12,9 @@ from kubeproof.conformance.operators.plan.fields import Field, FieldReader, desc
 from kubeproof.conformance.operators.plan.values import list_unused_values
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.serve.manifests import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, Chart
 from kubeproof.impl.apiserver.strategy import Object
@@ -23,10 +25,12 @@ DEPLOY_KEYS = ("from", "values", "set", "release", "namespace", "container", "ar
 class DeployReader(FieldReader):
     """Reads the keys of `deploy`."""
 
-    def read_deploy(self, field: Field, value: Any) -> tuple[list[Manifest], OwnContainer, list[Demand]]:
+    def read_deploy(
+        self, field: Field, value: Any, kubernetes: ReleaseChoice
+    ) -> tuple[list[Manifest], OwnContainer, list[Demand]]:
         """Read the operator's installation, the container for which the command stands in, and the values that nothing uses."""
         given = self.read_mapping(field, value, DEPLOY_KEYS) if isinstance(value, dict) else {"from": value}
-        manifests, unused = self.render_deploy(field, given)
+        manifests, unused = self.render_deploy(field, given, kubernetes)
         containers = list_containers(manifests)
         if not containers:
             raise self.make_error(field, "expected a chart, a kustomization or manifests with a Deployment or StatefulSet")
@@ -44,7 +48,7 @@ class DeployReader(FieldReader):
         )
         return *replace_container(manifests, own), unused
 
-    def render_deploy(self, field: Field, given: Object) -> tuple[list[Manifest], list[Demand]]:
+    def render_deploy(self, field: Field, given: Object, kubernetes: ReleaseChoice) -> tuple[list[Manifest], list[Demand]]:
         paths = [self.read_path((*field, *keys), item) for keys, item in self.list_items(given, "from")]
         value_files = [self.read_path((*field, *keys), item) for keys, item in self.list_items(given, "values")]
         values = given.get("set")
@@ -54,10 +58,16 @@ class DeployReader(FieldReader):
         if not (isinstance(release, str) and RELEASE_NAME.fullmatch(release)):
             expected = "the name of a Helm release, with at most 53 lower-case letters, digits, dots and hyphens"
             raise self.make_error((*field, "release"), f"expected {expected}, got {describe_value(release)}")
-        charts = [Chart(path, (*value_files,), release=release) for path in paths if os.path.isfile(os.path.join(path, CHART))]
+        charts = [
+            Chart(path, (*value_files,), release=release, capabilities=Capabilities(kubernetes))
+            for path in paths
+            if os.path.isfile(os.path.join(path, CHART))
+        ]
         for key in ("set", "values", "release"):
             if given.get(key) and not charts:
                 raise self.make_error((*field, key), "expected it only with a chart")
         namespace = self.read_name((*field, "namespace"), given.get("namespace", "default"))
-        manifests = [each for path in paths for each in render_installation(path, namespace, value_files, values, release)]
+        manifests = [
+            each for path in paths for each in render_installation(path, namespace, value_files, values, release, kubernetes)
+        ]
         return manifests, [*list_unused_values(charts, values or {}, namespace)] if charts else []

@@ -15,6 +15,7 @@ from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.harness.volumes import Volumes, can_mount
+from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.operators.harness.test_lock_step import HOOK, WEBHOOKS
@@ -170,6 +171,19 @@ def test_a_chart_is_rendered_with_its_values_and_without_its_tests(tmp_path):
     }
     assert setup["ConfigMap"]["data"] == {"mode": "fast"}
     assert "Pod" not in setup
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
+@pytest.mark.parametrize(("named", "minor"), [(None, 34), ("1.35", 35)])
+def test_a_chart_sees_the_release_in_which_its_plan_runs(tmp_path, named, minor):
+    (tmp_path / "templates").mkdir()
+    (tmp_path / "Chart.yaml").write_text("{apiVersion: v2, name: shop, version: 1.0.0}")
+    (tmp_path / "templates/all.yaml").write_text(INSTALL.replace("slow", "v{{ .Capabilities.KubeVersion.Minor }} "))
+    created = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a"}}
+    (tmp_path / "plan.yaml").write_text(json.dumps({"deploy": ".", "release": "1.34", "steps": [{"create": created}]}))
+    plan = read_plan(str(tmp_path / "plan.yaml"), Options(release=named).name_release)
+    assert [each.value["data"] for each in plan.setup if each.value["kind"] == "ConfigMap"] == [{"mode": f"v{minor}"}]
 
 
 @pytest.mark.parametrize("has_service", [False, True])
