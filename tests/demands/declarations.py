@@ -28,9 +28,10 @@ def list_options():
             yield from (f"{name} {parameter.opts[0]}" for parameter in command.params)
 
 
-def list_flags_by_field():
-    """Return the fields for which some command has an option, in the singular and in the plural."""
-    parameters = [parameter for command in COMMANDS.values() for parameter in command.params]
+def list_flags_by_field(options):
+    """Return the fields of a class of options for which its own command has a flag, in the singular and in the plural."""
+    package = options.__module__.split(".")[3].removesuffix("_time")  # The timers are flags of `failover`.
+    parameters = [parameter for name, command in COMMANDS.items() if name.split()[0] == package for parameter in command.params]
     flags = [parameter.opts[0] for parameter in parameters if isinstance(parameter, click.Option)]
     return {*[parameter.name for parameter in parameters], *[flag.removeprefix("--").replace("-", "_") for flag in flags]}
 
@@ -40,7 +41,7 @@ def list_keys(type_, path, listed):
     match type_:
         case inspect.StructType() if type_.cls not in listed:
             listed.add(type_.cls)
-            flags = list_flags_by_field() if issubclass(type_.cls, Options | ManifestsOptions) else ()
+            flags = list_flags_by_field(type_.cls) if issubclass(type_.cls, Options | ManifestsOptions) else ()
             for field in type_.fields:
                 if field.name not in flags:
                     inner = (*path, field.encode_name)

@@ -60,6 +60,7 @@ ENTRIES = {
     "check": "check files",
     "replay": "replay files",
     "explore": "explore scenarios",
+    "explore.files": "scenario files",
     "models": "explore --model",
     "models.model": "explore --model",
     "models.refines": "explore --refines",
@@ -135,6 +136,11 @@ ROWS = {
         verify(OLD, 1), verify(f'release = "1.24"\n{OLD}', 0), verify(f'release = "latest"\n{OLD}', 3, "release")
     ),
     "kubeproof.toml download_from": NoDemand("It only permits hosts. The result names each chart of a host that it lacks."),
+    "kubeproof.toml manifests.command": Demand(
+        PASSING,
+        verify(DRAINED.replace('files = "deploy"', 'command = "cat blocked.yaml", no_suggestions = true'), 1),
+        verify(DRAINED.replace('files = "deploy"', 'files = "deploy", command = "true"'), 3, "the command prints nothing"),
+    ),
     "kubeproof.toml kinds": SameAs("kubeproof.toml manifests.kinds.kind"),
     "kubeproof.toml manifests.kinds": SameAs("kubeproof.toml manifests.kinds.kind"),
     "kubeproof.toml manifests.kinds.kind": Demand(
