@@ -35,12 +35,14 @@ def find_folder(paths: Iterable[str] = ()) -> Path:
 
 
 def find_nearest(start: str | Path) -> Path | None:
-    """Return the first folder with a configuration at or above a folder, relative to the current one."""
+    """Return the first folder with a configuration at or above a folder, relative to the current one. Raises InvalidInput."""
     origin = Path(os.path.realpath(start))
     for folder in (origin, *origin.parents):
         if _is_shared(folder) and folder != Path.cwd():
             break
-        if find_in_folder(folder):
+        if file := find_in_folder(folder):
+            if folder not in (origin, Path.cwd()):
+                _require_trusted(file, origin)
             return Path(os.path.relpath(folder))
         if os.path.lexists(folder / ".git"):
             break
@@ -52,6 +54,14 @@ def find_in_folder(folder: Path) -> Path | None:
     if os.path.isfile(folder / OWN_FILE):
         return folder / OWN_FILE
     return folder / FILE if _may_have_table(folder / FILE) else None
+
+
+def _require_trusted(file: Path, origin: Path) -> None:
+    """Raise InvalidInput for a configuration that a stranger has put above the user's folders, since it can start programs."""
+    owners = {0, *[os.stat(folder).st_uid for folder in (origin, os.curdir) if os.path.isdir(folder)]}
+    owner = file.stat().st_uid
+    if owner not in owners and owner != os.geteuid():
+        raise InvalidInput(str(file), None, "another user owns this configuration; if you trust it, run kubeproof in its folder")
 
 
 def _is_shared(folder: Path) -> bool:

@@ -1,6 +1,7 @@
 """A configuration counts wherever in its repository a command is typed, and what it names must apply to something."""
 
 import json
+import os
 from pathlib import Path
 
 import pytest
@@ -81,6 +82,17 @@ def test_the_search_ends_at_a_boundary_and_nothing_is_checked_instead(boundary):
         Path("inner").chmod(0o1777)
     code, output = verify("verify", "inner/app")
     assert (code, "run `kubeproof init`" in output) == (3, True)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give a file to another user")
+def test_the_commands_of_a_stranger_above_are_not_run():
+    write({"kubeproof.toml": 'manifests = [{command = "touch started"}]', "mine/web.yaml": WEB})
+    os.chown("kubeproof.toml", 4242, -1)
+    code, output = verify("verify", "mine")
+    assert (code, "another user owns" in output, Path("started").exists()) == (3, True, False)
+    os.chown("mine", 4242, -1)  # As in a container, whose user is not that of the checkout.
+    verify("verify", "mine")
+    assert Path("started").exists()
 
 
 def test_files_of_two_configurations_are_refused():
