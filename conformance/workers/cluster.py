@@ -99,16 +99,21 @@ class Cluster(Pool["Actor"]):
         self.size = int(self._ray.cluster_resources().get("CPU", 0))
         if not self.size:
             raise InvalidInput(OPTION, None, f"expected a cluster with processors at {address}")
-        self._place = WorkerEnvironment(str(Path.cwd()), tempfile.gettempdir(), hash_program(SOURCES))
+        self._temporary = tempfile.gettempdir()
+        self._program = hash_program(SOURCES)
+
+    def _describe_environment(self) -> WorkerEnvironment:
+        """`verify` changes to the folder of its configuration after it has connected."""
+        return WorkerEnvironment(str(Path.cwd()), self._temporary, self._program)
 
     def gather(self, make: Callable[[int], Member]) -> Team:
         """Make a team with a member on each processor."""
-        return RayTeam(self._ray, self.size, make, self._place)
+        return RayTeam(self._ray, self.size, make, self._describe_environment())
 
     def start(self, work: Callable[[Any], Any], number: int) -> Actor:
         """Start an actor, as soon as a processor is free."""
         remote = self._ray.remote(_TaskActor).options(num_cpus=1)
-        return Actor(self._ray, remote.remote(work, self._place), number)
+        return Actor(self._ray, remote.remote(work, self._describe_environment()), number)
 
     def wait_for_ready(self, workers: Collection[Actor]) -> Iterable[Actor]:
         """Wait for the results of the workers."""

@@ -145,7 +145,7 @@ def _serve(options: ExploreOptions, execution: Execution) -> int:
     if len(options.scenarios) + len(options.models) != 1:
         raise click.UsageError("--interactive steps through one system; give exactly one SCENARIO or --model")
     [name] = *options.scenarios, *options.models
-    options = add_default_release(options, read_configured_release, execution, name)
+    options = add_default_release(options, lambda: read_configured_release(options.files), execution, name)
     settings = list_assignments(options.settings)
     if options.models:
         return serve_model(options.models[0], settings)

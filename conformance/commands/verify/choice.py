@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -47,6 +48,8 @@ def choose_project(options: VerifyOptions, execution: Execution) -> tuple[Projec
         execution = execution._replace(out=execution.out and execution.out.absolute())
     execution.resources.enter_context(enter_folder(folder))
     project = read_project(HERE)
+    if project and project.out and folder != HERE:  # The user pastes the printed command `replay` in another folder.
+        project.out = os.path.abspath(project.out)
     if project is None and _is_own_checkout() and not (files or options.no_shipped or options.base or options.release):
         return None, execution
     if options.quick:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -65,6 +66,16 @@ def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(cluster, "find_spec", lambda _: None)
     with pytest.raises(InvalidInput, match=r"^--ray: needs the extra `scale`"):
         cluster.Cluster("auto")
+
+
+def test_a_worker_gets_the_folder_that_is_current_at_its_start(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    client = Mock(cluster_resources=lambda: {"CPU": 1})
+    monkeypatch.setattr(cluster, "connect", lambda _: client)
+    pool = cluster.Cluster("auto")
+    monkeypatch.chdir(tmp_path)
+    pool.start(str, 0)
+    _, environment = client.remote().options().remote.call_args.args
+    assert tmp_path.samefile(environment.current)
 
 
 @pytest.mark.long
