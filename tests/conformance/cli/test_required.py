@@ -170,3 +170,12 @@ def test_the_plugin_requires(tmp_path: Path, lacking: str, name: str, code: int,
     (tmp_path / "test_mine.py").write_text("\n".join(["import pytest", *tests]))
     done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (done.returncode, said in done.stdout) == (code, True), done.stdout
+
+
+def test_the_plugin_finds_the_configuration_above_a_test(tmp_path: Path) -> None:
+    (tmp_path / "pytest.ini").touch()
+    (tmp_path / "shop/tests").mkdir(parents=True)
+    (tmp_path / "shop/kubeproof.toml").write_text('require = ["typo"]')
+    (tmp_path / "shop/tests/test_mine.py").write_text(f"import pytest\n@pytest.mark.kubeproof({TRACE!r})\ndef test_it(): ...")
+    done = subprocess.run([sys.executable, "-m", "pytest", "-q"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (done.returncode, "1 passed" in done.stdout, "typo" in done.stdout) == (1, True, True), done.stdout

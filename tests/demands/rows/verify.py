@@ -81,6 +81,10 @@ ENTRIES = {
     "conform.controller-manager": "conform controller-manager plans",
     "conform.scheduler": "conform controller-manager plans",
     "conform.cluster": "conform cluster plans",
+    "conform.apiserver": "conform apiserver command",
+    "conform.store": "conform store --endpoint",
+    "conform.elector": "conform elector command",
+    "simulate": "simulate system",
 }
 """The keys whose entries become the options of a command."""
 ROWS = {
@@ -128,10 +132,7 @@ ROWS = {
         NoDemand("It is the default of a common option that states no demand."),
     ),
     **{f"kubeproof.toml {key}": SameAs(name) for key, name in ENTRIES.items()},
-    **dict.fromkeys(
-        [f"kubeproof.toml {key}" for key in ("simulate", "conform", "conform.apiserver", "conform.store", "conform.elector")],
-        NoDemand("It only groups the options of a command, which have their own rows. An entry without a job is invalid."),
-    ),
+    "kubeproof.toml conform": NoDemand("It is only the heading of the subcommands' keys, which have their own rows."),
     "kubeproof.toml release": Demand(
         verify(OLD, 1), verify(f'release = "1.24"\n{OLD}', 0), verify(f'release = "latest"\n{OLD}', 3, "release")
     ),
