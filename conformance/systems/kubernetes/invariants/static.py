@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
-from os.path import dirname, isfile, normpath, relpath
+from os.path import abspath, commonpath, curdir, dirname, isdir, normpath, relpath
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
@@ -121,11 +121,16 @@ def is_named(application: Application, pattern: str, invariant: Invariant) -> bo
     paths = [application.name, application.name.partition(" --values ")[0]]
     if application.owner:
         paths += map(str, application.sources[:1])
-    if folder := dirname(invariant.file):
-        paths = [relpath(path, folder) for path in filter(None, paths)]
-    if isfile(application.name):  # The user has picked it from the application of a folder.
-        paths += map(str, PurePath(paths[0]).parents)
-    names = [*paths, application.name, application.owner.name] if application.owner else paths
+    folder = dirname(invariant.file) or curdir
+    names = [relpath(path, folder) for path in filter(None, paths)]
+    if folder == curdir:  # A pattern may then spell an absolute path as the results do.
+        names += paths
+    if application.owner:
+        names += [application.name, application.owner.name]
+    elif application.files and not (application.chart or application.kustomization or isdir(application.name)):
+        # The user has picked these files from the application of a folder, as with `deploy/*.yaml`.
+        common = PurePath(relpath(commonpath(map(abspath, application.files)), folder))
+        names += map(str, (common, *common.parents))
     return any(fnmatchcase(normpath(name), normpath(pattern)) for name in names)
 
 
