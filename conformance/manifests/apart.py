@@ -6,16 +6,21 @@ nothing, so the rule must not hold. The other applications are not rendered to f
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.manifests.discovery import name_some
 from kubeproof.conformance.manifests.joints import has_listed_workload, lists_objects, select_workload_kinds
+from kubeproof.conformance.manifests.ledger import record
 from kubeproof.conformance.manifests.reading import Inputs
+from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
+from kubeproof.conformance.systems.kubernetes.invariants.demands import make_demand
+from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, select_for
 
+SIGHT = "listed workloads"
+"""The demand of an invariant that it sees the workloads which it asks about, in at least one application."""
 UNRENDERED = "which cannot be rendered"
 ELSEWHERE = "which may be in another cluster; to check applications together, list them in one kustomization"
 
@@ -43,7 +48,18 @@ def note_apart(inputs: Inputs, application: Application, others: Sequence[Applic
         remarks.append(f"the invariant {invariant.name}: {reason}")
         if invariant.resources and select_workload_kinds(invariant) and not has_listed_workload(invariant, assessment.objects):
             blind[invariant.name] = f"objects() finds none of the workloads that it asks about, and {reason}"
+    _record_sight(assessment, blind)
     return replace(inputs, not_modelled=(*remarks, *inputs.not_modelled), blind_invariants=blind)
+
+
+def _record_sight(assessment: Assessment, blind: Mapping[str, str]) -> None:
+    """Record that each blind invariant must be checked elsewhere, and that the others are checked here."""
+    for invariant in (*assessment.searched, *assessment.evaluated):
+        if reason := blind.get(invariant.name):
+            problem = f"the invariant {invariant.name} was checked in no application: {reason}"
+            record(Account(demands=[make_demand(invariant, SIGHT, problem, "otherwise remove the invariant")]))
+        else:
+            record(Account(used={make_demand(invariant, SIGHT)}))
 
 
 def _may_be_beside(application: Application, other: Application) -> bool:

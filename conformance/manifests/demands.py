@@ -10,7 +10,9 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
 
 from kubeproof.conformance.manifests.accepted import EXTERNAL, ROLLOUT_OVER_BUDGET, WITHDRAWN
+from kubeproof.conformance.manifests.apart import SIGHT
 from kubeproof.conformance.manifests.events import includes_any, parse_event
+from kubeproof.conformance.manifests.joints import select_workload_kinds
 from kubeproof.conformance.manifests.ledger import demand_value
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.turns import get_event
@@ -80,6 +82,9 @@ def list_invariant_demands(
         named = [make_demand(invariant, f"application {each}") for each in invariant.applications if each not in known_patterns]
         demands = [demand for demand in ledger.demands if demand in named]
         demands += list_object_demands(invariant, is_guard=is_guard)
+        has_listed_kind = any(demand_value("objects", kind.name) in ledger.used for kind in select_workload_kinds(invariant))
+        if has_listed_kind or not allows_guards:
+            demands += [demand for demand in ledger.demands if demand == make_demand(invariant, SIGHT)]
         if is_guard and not allows_guards:
             demands.append(demand_invariant(invariant))
         # A rule about changes waits for a pull request, and one about an omitted event for a run that has it.

@@ -49,6 +49,6 @@ def record_values(key: str, values: Iterable[str]) -> None:
     record(Account(used={Demand(DemandKind.VALUE, f"{key} {value}") for value in values}))
 
 
-def demand_value(key: str, value: str, problem: str, fix: str = "") -> Demand:
+def demand_value(key: str, value: str, problem: str = "", fix: str = "") -> Demand:
     """Return the demand that `record_values` meets."""
     return Demand(DemandKind.VALUE, f"{key} {value}", problem, fix)

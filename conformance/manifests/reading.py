@@ -66,6 +66,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_gro
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_objects, make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled
+from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
     Assessment,
     assess,
@@ -180,6 +181,7 @@ class Inputs:
             accepted += read_annotations(make_ref(manifest.value), manifest.origin, manifest.metadata.get("annotations"))
         assessment = assess(invariants, former, new, old, events, knows_deployed=knows_deployed)
         record(account_for_objects(invariants, new, [ref.namespace for ref, _ in self.given]))
+        record_values("objects", collect_kinds(filter(is_modelled, new)))  # A pull request may read no more than this.
         # What needs no search is the same in every event.
         record(Account(used={make_demand(each, f"event {event}") for each in assessment.evaluated for event in each.events}))
         return replace(self, origins=origins, accepted=tuple(accepted), assessment=assessment)
@@ -352,8 +354,9 @@ def read_inputs(
 
 
 def _record_reading(decoder: Decoder, expansion: Expansion) -> None:
-    """Record the settings that some objects have used."""
+    """Record the kinds of some objects, and the settings that they have used."""
     record_values("namespace", {ref.namespace for ref, _ in decoder.given})
+    record_values("objects", collect_kinds(found.value for found in expansion.objects))  # Also if it has no invariant.
     record_values("kinds", {f"{ref.kind}.{get_api_group(manifest)}" for ref, manifest in decoder.custom})
     if any(found.kind.name == "HorizontalPodAutoscaler" for found in expansion.objects):  # A release may override it.
         record(Account(used={Demand(DemandKind.HAZARD, WITHDRAWN)}))

@@ -11,7 +11,7 @@ from tests.commands import run
 from tests.conformance.cli.test_pull_requests import folder, git  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
-from tests.demands.workloads import BLOCKED, WEB, dump, make_web
+from tests.demands.workloads import BLOCKED, SERVICE, WEB, dump, make_web
 
 ENTRY = 'manifests = [{files = "deploy", events = "install"}]\n'
 RULE = '[invariants.three]\nresources = "deployments"\nalways = "object.spec.replicas == 3"\n'
@@ -45,6 +45,15 @@ def test_the_nearest_configuration_applies_with_its_own_paths(place, command):
     assert (code, "[three]" in output) == (1, True)
 
 
+@pytest.mark.parametrize("files", ["{here}/deploy", "deploy/web.yaml deploy/service.yaml"])
+def test_an_application_keeps_its_name_however_its_files_are_given(files):
+    write(
+        {"kubeproof.toml": f'{ENTRY}{RULE}applications = "deploy"', "deploy/web.yaml": WEB, "deploy/service.yaml": dump(SERVICE)}
+    )
+    code, output = verify(f"manifests {files.format(here=Path.cwd())} --event install")
+    assert (code, "[three]" in output) == (1, True)
+
+
 def test_the_search_of_failovers_has_the_configuration_of_its_files():
     write({"shop/kubeproof.toml": """invariants.few = 'objects("pods").size() <= 0'""", "shop/web.yaml": dump(make_web(1))})
     code, output = verify("failover shop/web.yaml --search --no-suggestions --set fault=crash")
@@ -71,6 +80,12 @@ def test_outputs_stay_where_the_command_line_names_them():
     assert any(Path("docs/runs").iterdir())
     [result] = json.loads(Path("docs/a.sarif").read_text())["runs"][0]["results"]
     assert result["locations"][0]["physicalLocation"]["artifactLocation"]["uri"] == "deploy/web.yaml"
+
+
+def test_the_printed_run_is_found_from_where_the_command_was_typed():
+    write({"shop/kubeproof.toml": 'out = "runs"\nmanifests = [{files = ".", events = "drain"}]', "shop/web.yaml": BLOCKED})
+    output = verify("verify shop")[1]
+    assert Path(output.partition("kubeproof replay ")[2].split()[0]).is_file()
 
 
 @pytest.mark.parametrize("boundary", ["repository", "shared folder"])
@@ -166,6 +181,24 @@ def test_an_invariant_about_several_applications_must_select_something(namespace
     write({"web/all.yaml": WEB, "api/all.yaml": WEB.replace("web", "api")})
     actual, output = verify("verify -v")
     assert (actual, "Application web" in output) == (code, True)
+
+
+@pytest.mark.parametrize(
+    ("kinds", "keys", "code"),
+    [
+        pytest.param(["StatefulSet"], "", 2, id="apart"),
+        pytest.param(["StatefulSet"], 'applications = "deploy"', 2, id="unselected"),
+        pytest.param(["Deployment"], "", 0, id="guard"),
+        pytest.param(["Deployment", "StatefulSet"], "", 0, id="together"),
+    ],
+)
+def test_an_invariant_must_see_what_it_asks_about_in_some_application(kinds, keys, code):
+    other = [make_web(kind=kind) for kind in kinds]
+    entries = 'manifests = [{files = "deploy", events = "install"}, {files = "other", events = "install"}]\n'
+    rule = RULE.replace('"object.spec.replicas == 3"', """'objects("sts").all(s, s.spec.replicas >= object.spec.replicas)'""")
+    write({"kubeproof.toml": entries + rule + keys, "deploy/web.yaml": WEB, "other/all.yaml": dump(*other)})
+    actual, output = verify("verify")
+    assert (actual, "checked in no application" in output) == (code, code == 2)
 
 
 def test_a_table_that_is_nested_too_deeply_is_invalid():
