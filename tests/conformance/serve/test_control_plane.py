@@ -262,7 +262,7 @@ def test_a_controller_with_a_mistake_violates_a_rule(tmp_path: Path, monkeypatch
 
 
 @pytest.mark.long
-def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) -> None:
+def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     cluster = Cluster()
     cluster.deploy(replicas=3)
     cluster.do("PATCH", f"{DEPLOYMENTS}/web", {"spec": {"replicas": 1}}, MERGE)
@@ -277,6 +277,8 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path) 
     assert 20 <= lag_s <= 30
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=5).property == "replicas_not_exceeded"
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=lag_s).verdict is Verdict.HOLDS
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.answers.apiserver.run.SPARE_WRITES", 0)
+    assert "a very stale cache may explain" in check_file(str(tmp_path / "run"), None, Limits()).message
 
 
 @pytest.mark.long

@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from dataclasses import fields
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
@@ -20,6 +21,31 @@ FRESH_FROM_CACHE = frozenset(
 """These rules expect fresh states of actors that only read a cache. Those of the others are responses, which no lag changes."""
 WITHOUT_CACHE = frozenset({"pods_end_first"})
 """The earlier versions that these accept are those that the API server has read within the request."""
+BEYOND_SEARCH = (
+    f"a very stale cache may explain this write, since only the last {SPARE_WRITES:,} writes were searched for one; "
+    "give the longest lag that you accept with --cache-lag"
+)
+
+
+class _WatchedHistory(History):
+    """A history that notes whether a rule asks how old a cache may be."""
+
+    is_asked = False
+
+    def __getattribute__(self, name: str) -> object:
+        if name == "observed":
+            self.is_asked = True
+        return super().__getattribute__(name)
+
+
+def depends_on_cache(rule: Rule, write: Write, history: History) -> bool:
+    """Whether the lag of a cache can change what a rule says about the latest write."""
+    if rule.id in FRESH_FROM_CACHE | WITHOUT_CACHE:
+        return rule.id in FRESH_FROM_CACHE
+    watched = _WatchedHistory(**{field.name: getattr(history, field.name) for field in fields(history)})
+    with suppress(Unrecorded):
+        rule.holds(write, watched)
+    return watched.is_asked
 
 
 def find_older_state(

@@ -47,9 +47,15 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import parse_epoch_
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, load_all_rules, select_rules_with
-from kubeproof.conformance.systems.kubernetes.rules.lag import SPARE_WRITES, describe_lag, find_older_state
+from kubeproof.conformance.systems.kubernetes.rules.lag import (
+    BEYOND_SEARCH,
+    SPARE_WRITES,
+    depends_on_cache,
+    describe_lag,
+    find_older_state,
+)
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
-from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, Mismatch
+from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES, Mismatch, Rule
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
@@ -199,16 +205,20 @@ class RunChecker(ComparingChecker):
         self._monitor.add(write)
 
     def _note_mismatch(self, rule: str, mismatch: Mismatch, cause: object) -> None:
-        history = self._monitor.history
         sentence = describe(mismatch, cause)
-        oldest = max(self._oldest, bisect_right(self._times, 0))
-        older = range(history.observed - 1, oldest - 1, -1) if self._allows_any_lag else ()
-        state = find_older_state(load_all_rules()[rule], cast("Write", cause), history, older)
-        if state is None:
-            self._violations.setdefault(rule, sentence)
-        else:
-            doubt = describe_lag(ceil(history.now - self._times[state]))
+        if self._allows_any_lag and (doubt := self._try_older_caches(load_all_rules()[rule], cast("Write", cause))):
             self._doubts.setdefault(rule, Gap(GapKind.UNSETTLED, f"line {self._line}: {sentence}; {doubt}", (rule,)))
+        else:
+            self._violations.setdefault(rule, sentence)
+
+    def _try_older_caches(self, rule: Rule, write: Write) -> str:
+        """Return the lag with which a state of the Run justifies a write, or may, as a doubt. Return "" if none does."""
+        history = self._monitor.history
+        start = bisect_right(self._times, 0)
+        state = find_older_state(rule, write, history, range(history.observed - 1, max(self._oldest, start) - 1, -1))
+        if state is not None:
+            return describe_lag(ceil(history.now - self._times[state]))
+        return BEYOND_SEARCH if self._oldest > start and depends_on_cache(rule, write, history) else ""
 
     def _observe_until(self, time: float) -> None:
         """Assume that all caches have the writes up to a time."""

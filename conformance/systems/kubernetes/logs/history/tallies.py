@@ -42,7 +42,13 @@ from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_i
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, Version, iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, NO_REQUEST, SCHEDULER, UPDATES, WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.lag import SPARE_WRITES, describe_lag, find_older_state
+from kubeproof.conformance.systems.kubernetes.rules.lag import (
+    BEYOND_SEARCH,
+    SPARE_WRITES,
+    depends_on_cache,
+    describe_lag,
+    find_older_state,
+)
 from kubeproof.conformance.systems.kubernetes.rules.placement import (
     DEFAULT_SCHEDULER,
     FILTERS,
@@ -620,7 +626,7 @@ class Tallies:
         return states[: bisect_left(states, True, key=lambda state: self._timing.get_end(state) == -inf)]
 
     def _try_older_caches(self, rule: Rule, write: Write, states: range) -> str:
-        """Return the lag with which a state of the logs justifies a write, as a doubt, or "" if none does."""
+        """Return the lag with which a state of the logs justifies a write, or may, as a doubt. Return "" if none does."""
         store = self._store
         own = store.reading
 
@@ -629,7 +635,10 @@ class Tallies:
 
         try:
             state = find_older_state(rule, write, self._cluster, states, start_reading)
-            if state is None or not store.reading.is_certain:
+            if state is None:
+                is_cut = self._timing.has_forgotten(store.list_read(store.reading))
+                return BEYOND_SEARCH if is_cut and depends_on_cache(rule, write, self._cluster) else ""
+            if not store.reading.is_certain:
                 return ""
         finally:
             store.reading = own

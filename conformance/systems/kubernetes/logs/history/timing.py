@@ -119,6 +119,10 @@ class Timing:
         """Return the numbers of the kept states that all caches are assumed to have left behind, the latest first."""
         return range(self._history.observed - 1, self._oldest - 1, -1)
 
+    def has_forgotten(self, objects: Iterable[Version]) -> bool:
+        """Whether the state before a logged write of some objects has been discarded."""
+        return any(each.number <= self._oldest and each.write.time for latest in objects for each in iter_version_chain(latest))
+
     def get_end(self, number: int) -> float:
         """Return when the write that has ended a state was made, or minus infinity if that was before the logs."""
         return self._timed[number + 1].time or -inf

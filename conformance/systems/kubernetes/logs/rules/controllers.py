@@ -81,7 +81,6 @@ NEAR_HANDOVER = "a former leader may still have been active, and may have made t
 MAY_BE_STALE = (
     "only an audit log, or your requests with --whole-cluster, can tell whether a stale cache or another client explains it"
 )
-NOT_STALE = "a stale cache cannot explain this write"
 UNORDERED = "GKE does not log when a request began, so concurrent writes have no order: add a recorded watch"
 WITHOUT_UIDS = "objects have no uids, by which their owners find them; --whole-cluster follows names instead"
 LOST_WRITES = "the store has lost writes"
@@ -300,11 +299,9 @@ class Controllers(of_logs.Rule):
         elif doubt := self._find_doubt(suspect, former_leaders):
             self.unconfirmed.setdefault(rule.id, []).append(suspect._replace(doubt=doubt))
         else:
-            justifies = (
-                f"{NOT_STALE}, since no state of the last {suspect.searched_s:.0f} s allows it; --cache-lag sets that time"
-            )
+            justifies = f"no cache that lags by up to {suspect.searched_s:.0f} s explains this write; --cache-lag sets that time"
             if not suspect.time:
-                justifies = f"{NOT_STALE}, since no earlier state allows it"
+                justifies = "a stale cache cannot explain this write, since no earlier state allows it"
             elif suspect.profile:
                 justifies = f"another scheduler binds the pods of {suspect.profile}"
             elif suspect.code == OTHER_PROFILE:

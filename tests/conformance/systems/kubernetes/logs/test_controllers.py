@@ -9,8 +9,10 @@ import pytest
 import kubeproof
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Tallies
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER
+from kubeproof.conformance.systems.kubernetes.rules.lag import BEYOND_SEARCH
 from kubeproof.conformance.systems.kubernetes.rules.nodes import evicted_for_a_taint
 from kubeproof.conformance.systems.kubernetes.rules.rule import expect, on
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
@@ -135,6 +137,20 @@ def test_a_write_that_needs_a_longer_lag_is_unknown_with_that_lag(seconds):
     [doubt] = check(ended(logs)).details.unconfirmed
     assert f"--cache-lag {seconds + 1}s" in doubt.evidence[0].what
     assert [verdict(logs, fast_disks, cache_lag_s=lag_s) for lag_s in (seconds - 1, seconds + 1)] == ["violated", "holds"]
+
+
+def test_a_discarded_state_is_a_doubt_only_if_it_may_have_justified_the_write(monkeypatch):
+    monkeypatch.setattr(Tallies, "spare_writes", 2)
+    logs = relabelled(8)
+    logs.write(CONTROLLER, "pods", "team/b", spec=SPEC, status={})
+    for number in range(6):
+        logs.write("admin", "namespaces", f"/other-{number}")
+    logs.bind(BINDER, "team/a", "a")
+    logs.write(CONTROLLER, "pods", "team/c", spec=SPEC, status={})
+    result = check(ended(logs))
+    assert [result.properties[rule.id] for rule in (fast_disks, two_pods)] == ["unknown", "violated"]
+    assert result.details.unconfirmed[0].evidence[0].what == BEYOND_SEARCH
+    assert verdict(logs, fast_disks, cache_lag_s=5) == "violated"
 
 
 @pytest.mark.parametrize(("seconds", "expected"), [(30, "holds"), (70, "unknown")])

@@ -54,7 +54,7 @@ def find_broken(events):
 def test_a_planted_bug_is_found_behind_all_obstacles(bug):
     events = read_events(GIVEN / "control" / f"{bug}.log.gz")
     for variant in lower(events), add_neighbours(events), drop_creations(events), add_neighbours(lower(drop_creations(events))):
-        # A cache that lags by 11 s has not yet seen the first pod of that index.
+        # A cache of Jobs that lags by 11 s lacks the completed index, and its pod has no finalizer that would count it again.
         assert find_broken(variant).get(PLANTED[bug]) == ("unknown" if bug == "index-twice" else "violated")
 
 
