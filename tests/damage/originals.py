@@ -229,7 +229,7 @@ def _list_logs() -> dict[str, Original]:
         "etcd": Original(Syntax.JSON_LINES, members, folder, 0),
         "audit": Original(Syntax.JSON_LINES, {"audit.log": record_rollout()}, "check audit.log --jobs 1", 0, 2),
         "audit-of-operator": Original(
-            Syntax.JSON_LINES, _copy(EXAMPLES / "ports/audit.log"), "check audit.log --jobs 1", 1, has_stored_objects=True
+            Syntax.JSON_LINES, _copy(EXAMPLES / "ports/audit.log"), "check audit.log --jobs 1", 0, has_stored_objects=True
         ),
     }
 
