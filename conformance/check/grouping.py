@@ -34,6 +34,8 @@ class Group(NamedTuple):
 
     paths: list[str]
     candidates: Sequence[str] = ()
+    telltale: str = ""
+    """As in a Link, if all that lead to the candidates agree."""
 
 
 def group_paths(paths: Sequence[str], limits: Limits) -> list[Group]:
@@ -51,10 +53,18 @@ def group_paths(paths: Sequence[str], limits: Limits) -> list[Group]:
     candidates = {group[-1]: group for group in _connect(len(paths), links)}
     mergeable = sorted([*pipes, *[position for recordings in readable.values() for position in recordings]])
     candidates |= dict.fromkeys(pipes, mergeable)
-    return [
-        Group([paths[own] for own in group], [paths[other] for other in candidates.get(group[-1], ()) if other not in group])
-        for group in groups
-    ]
+    telltales: dict[int, set[str]] = defaultdict(set)
+    for link in links:
+        if not link.is_certain:
+            telltales[link.first].add(link.telltale)
+
+    def make_group(own: list[int]) -> Group:
+        related = candidates.get(own[-1], ())
+        named = {telltale for position in related for telltale in telltales[position]}
+        others = [paths[position] for position in related if position not in own]
+        return Group([paths[position] for position in own], others, named.pop() if len(named) == 1 else "")
+
+    return [*map(make_group, groups)]
 
 
 def is_pipe(path: str) -> bool:
@@ -104,7 +114,7 @@ def _link(relate: Relate, recordings: dict[int, Recording], limits: Limits) -> l
         return []
     try:
         links = relate([*recordings.values()], limits)
-        return [Link(positions[first], positions[second], is_certain) for first, second, is_certain in links]
+        return [link._replace(first=positions[link.first], second=positions[link.second]) for link in links]
     except (InvalidInput, *INTERRUPTIONS):  # Then nothing shows that they are unrelated.
         return [Link(*pair, is_certain=False) for pair in pairwise(positions)]
 
@@ -112,7 +122,7 @@ def _link(relate: Relate, recordings: dict[int, Recording], limits: Limits) -> l
 def _connect(count: int, links: Iterable[Link]) -> list[list[int]]:
     """Return the connected components of the positions, in order."""
     components = {position: {position} for position in range(count)}
-    for first, second, _ in links:
+    for first, second, *_ in links:
         if components[first] is not components[second]:
             joined = components[first] | components[second]
             components |= dict.fromkeys(joined, joined)

@@ -190,6 +190,8 @@ class Link(NamedTuple):
     first: int
     second: int
     is_certain: bool
+    telltale: str = ""
+    """A property whose violation by the two together only shows that they are of different clusters."""
 
 
 Relate = Callable[[Sequence[Recording], Limits], Iterable[Link]]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.job import Job
@@ -11,18 +12,20 @@ from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CACHE_LAG, name_controller, name_profile
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.unmet import add_demands
+from kubeproof.conformance.run.unmet import add_demands, report_unmet
 from kubeproof.conformance.run.verdict import Result, Verdict
+
+if TYPE_CHECKING:
+    from kubeproof.conformance.check.grouping import Group
 
 MERGEABLE = ("kubernetes", "raft-facts")
 
 
-def compare_with_candidates(
-    result: Result, own: Sequence[str], candidates: Sequence[str], check_together: Callable[[list[str]], Result]
-) -> Result:
+def compare_with_candidates(result: Result, group: Group, check_together: Callable[[list[str]], Result]) -> Result:
     """Return a result that passes only if it does not matter whether some other files are of the same cluster."""
     from kubeproof.conformance.check.grouping import is_pipe
 
+    own, candidates, telltale = group
     if not candidates or result.verdict is not Verdict.HOLDS or result.get_details(CheckDetails).format not in MERGEABLE:
         return result
     paths = [*candidates, *own]
@@ -32,6 +35,8 @@ def compare_with_candidates(
     else:
         together = check_together(paths)
         if together.verdict is Verdict.VIOLATED:
+            if (together.details.properties or {}).get(telltale) is Verdict.VIOLATED:
+                return result
             problem += f"they need not be parts of one recording, but together they would violate {together.property}"
         elif any(gap.depends_on_runner for gap in together.gaps):
             problem += f"their comparison has not ended: {together.message}"
@@ -44,6 +49,14 @@ def compare_with_candidates(
 def add_shared_demands(jobs: Sequence[Job], options: CheckOptions) -> list[Job]:
     """Return jobs of which the last passes only if each named controller, profile and lag applies to some input."""
     return share_demands(jobs, _list_demands(options))
+
+
+def report_unknown_controllers(names: Sequence[str], results: Sequence[Result]) -> list[Result]:
+    """Return a result for each custom controller of a configuration that is neither built in nor in any of its logs."""
+    from kubeproof.conformance.systems.kubernetes.logs.explanations import list_built_in_names
+
+    built_in = list_built_in_names()
+    return report_unmet([name_controller(name) for name in names if name not in built_in], results)
 
 
 def _list_demands(options: CheckOptions) -> Iterator[Demand]:

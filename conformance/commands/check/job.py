@@ -75,16 +75,18 @@ def make_jobs(
     )
     present = prefer(own, CheckDetails)
 
-    def check(trace: CheckOptions, candidates: Sequence[str], _subject: str, limits: Limits) -> Result:
+    violated: set[str] = set()
+
+    def check(trace: CheckOptions, group: Group, _subject: str, limits: Limits) -> Result:
         if has_own_model or _has_paths_to_replay(trace):
             result = _check_or_replay(trace, processors, limits)
         else:
             result = _check_trace(trace, processors, limits, tell)
+            if result.verdict is Verdict.VIOLATED:  # It would violate that property together with any other file.
+                violated.update(trace.files)
+            group = group._replace(candidates=[path for path in group.candidates if path not in violated])
             result = compare_with_candidates(
-                result,
-                trace.files,
-                candidates,
-                lambda files: _check_trace(structs.replace(trace, files=files), processors, limits),
+                result, group, lambda files: _check_trace(structs.replace(trace, files=files), processors, limits)
             )
         if has_replay:
             command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
@@ -92,10 +94,10 @@ def make_jobs(
         return present(result).complete().result if is_complete else result
 
     jobs = []
-    for files, candidates in _group_files(options, execution.limits()):
-        trace = structs.replace(options, files=files, custom_controllers=[*custom_controllers, *options.custom_controllers])
-        fingerprint = partial(_hash_trace, trace, candidates)
-        jobs.append(Job(trace.kind, " ".join(files), partial(check, trace, candidates), present, fingerprint=fingerprint))
+    for group in _group_files(options, execution.limits()):
+        trace = structs.replace(options, files=group.paths, custom_controllers=[*custom_controllers, *options.custom_controllers])
+        fingerprint = partial(_hash_trace, trace, group.candidates)
+        jobs.append(Job(trace.kind, " ".join(group.paths), partial(check, trace, group), present, fingerprint=fingerprint))
     jobs = add_acceptance(jobs, options.accepted, updates=options.update_accepted)
     return add_shared_demands(execution.distribute(jobs, execution.cluster), options)
 

@@ -93,9 +93,11 @@ class Verification:
 
     def generate_jobs(self) -> Iterator[Job]:
         """Yield all jobs. Each must have run before the next is requested."""
-        if self._project.manifests or not self._project.invariants:
+        has_unread_invariants = self._project.invariants and not self._project.manifests
+        if not (has_unread_invariants or self._project.custom_controllers):
             yield from self._generate_entry_jobs()
             return
+        from kubeproof.conformance.commands.check.demands import report_unknown_controllers
         from kubeproof.conformance.commands.verify.demands import report_unread_invariants
 
         results: list[Result] = []
@@ -105,7 +107,10 @@ class Verification:
             return results[-1]
 
         yield from (job._replace(judge=partial(run, job)) for job in self._generate_entry_jobs())
-        yield from generate_event_jobs(report_unread_invariants(results))
+        if has_unread_invariants:
+            yield from generate_event_jobs(report_unread_invariants(results))
+        if self._project.custom_controllers:
+            yield from generate_event_jobs(report_unknown_controllers(self._project.custom_controllers, results))
 
     def _generate_entry_jobs(self) -> Iterator[Job]:
         others = self._generate_other_jobs()

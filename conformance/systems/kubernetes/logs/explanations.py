@@ -225,10 +225,14 @@ def _list_writers(account: WriteAccount) -> set[str]:
     return {*writers, *senders, ALL} if writers else set()
 
 
+def list_built_in_names() -> set[str]:
+    """Return the names by which --custom-controller selects the controllers that the reference has."""
+    return {ALL, SCHEDULER, *[name for subject in SUBJECTS for name in (subject.name, subject.sender) if name]}
+
+
 def _require_known(custom: Iterable[str], account: WriteAccount) -> None:
     """Raise InvalidInput for the name of a custom controller that neither the reference nor the logs have."""
-    known = {ALL, SCHEDULER, *[controller for controller, _ in account.counts]}
-    known |= {name for subject in SUBJECTS for name in (subject.name, subject.sender) if name}
+    known = list_built_in_names() | {controller for controller, _ in account.counts}
     require_known("--custom-controller", custom, sorted(known))
 
 

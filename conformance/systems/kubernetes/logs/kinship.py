@@ -91,7 +91,9 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
         if shares_name and apart_s <= ROTATION_S:
             yield Link(first, second, is_certain=True)
         elif _may_be_related(one, other, apart_s, shares_name=shares_name):
-            yield Link(first, second, is_certain=False)
+            has_other_objects = bool(one.uids and other.uids) and not shares_name
+            # Clusters that run at the same time, as those of parallel tests do, each count their own resourceVersions.
+            yield Link(first, second, is_certain=False, telltale="revision_not_reused" if has_other_objects else "")
 
 
 def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: bool) -> bool:

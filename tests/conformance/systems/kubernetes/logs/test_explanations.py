@@ -35,6 +35,7 @@ from kubeproof.impl.client.requests import (
 )
 from tests.commands import run
 from tests.conformance.check.screens import format_result
+from tests.conformance.systems.kubernetes.logs.test_kinship import make_etcd_log
 from tests.recorded import TESTDATA
 
 ID = "writes_are_explained"
@@ -249,6 +250,14 @@ def test_custom_controllers_are_an_option_and_a_key(tmp_path):
     assert run(["check", path]).returncode == 1
     assert run(["check", path, "--custom-controller", "all"]).returncode == 0
     assert run(["verify"], tmp_path).returncode == 0
+
+
+@pytest.mark.parametrize(("name", "code"), [("job-controller", 0), ("job-controler", 2)])
+def test_a_configuration_may_name_an_idle_controller_but_not_a_misspelt_one(tmp_path, name, code):
+    (tmp_path / "etcd.log").write_text(make_etcd_log(1))
+    (tmp_path / "kubeproof.toml").write_text(f'check = ["etcd.log"]\ncustom_controllers = ["{name}"]')
+    done = run(["verify", "--jobs", "1"], tmp_path)
+    assert (done.returncode, name in done.stdout) == (code, bool(code))
 
 
 def test_a_write_that_never_came_is_unknown(check):

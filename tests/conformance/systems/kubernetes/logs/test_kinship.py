@@ -8,7 +8,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.check.grouping import group_paths
 from kubeproof.conformance.run.limits import Limits
-from tests.commands import run
+from tests.commands import ROOT, run
 
 START = datetime(2026, 3, 1, 10, tzinfo=UTC)
 UID = "0a1b2c3d-0000-4000-8000-00000000000"
@@ -96,6 +96,18 @@ def test_named_logs_are_joined_by_their_content(tmp_path, case):
     result = kubeproof.check(*paths, merge=False, jobs=1)
     assert result.verdict == verdict
     assert ("add --merge" in result.message) == (verdict == "unknown")
+
+
+def test_recordings_of_parallel_clusters_are_not_doubted():
+    paths = [ROOT / f"traces/specifications/audit/{name}.log.gz" for name in ("backends", "candidates", "restart", "short-grace")]
+    assert kubeproof.check(*paths, merge=True, jobs=1).property == "revision_not_reused"
+    assert kubeproof.check(*paths, merge=False, jobs=1)
+
+
+def test_a_violated_log_casts_no_doubt_on_another(tmp_path):
+    paths = save(tmp_path, make_etcd_log(1) + make_etcd_log(2, at=1), make_etcd_log(3, term=5, at=9000))
+    done = run(["check", *paths, "--json"])
+    assert [json.loads(line)["verdict"] for line in done.stdout.splitlines()] == ["violated", "holds"]
 
 
 def test_folders_of_one_cluster_are_joined(tmp_path):
