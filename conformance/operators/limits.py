@@ -22,6 +22,7 @@ from kubeproof.conformance.operators.harness import (
     overlap,
     partition,
     play,
+    reconcile_errors,
     shutdown,
     silence,
     steps,
@@ -132,7 +133,8 @@ OF_TESTS = (
     HarnessLimit(f"{evidence.FAILURES_MIN} failed attempts", "A request counts as one that never succeeds."),
     HarnessLimit(
         f"one and a half times the delay of a retry, and {reconciles.LATENESS_S:g} s",
-        "A reconcile that has logged no further error counts as recovered.",
+        "A reconcile that has logged no further error counts as recovered. "
+        f"Under the Java Operator SDK, that delay is taken to be at least {reconcile_errors.JAVA_FIRST_DELAY_S:g} s.",
     ),
     HarnessLimit(
         f"{appointments.NEAR_S} s", "A later time that the operator has written raises no doubt if no step waits for it."
