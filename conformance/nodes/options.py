@@ -38,7 +38,8 @@ def collect_all_options(setup: Setup) -> Options:
 def collect_budgets(setup: Setup, defaults: Mapping[str, Option]) -> Options:
     """Return the budgets that a node with these options takes."""
     # The node gets one more term: it must offer the campaign that the bound cuts off, to have it counted.
-    budgets = {name: getattr(setup, name) for name in BUDGETS} | {"terms": setup.terms + 1}
+    budgets: Options = {name: getattr(setup, name) for name in BUDGETS}
+    budgets["terms"] = setup.terms + 1
     return {name: value for name, value in budgets.items() if type(defaults.get(name)) is type(value)}
 
 

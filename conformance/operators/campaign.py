@@ -203,7 +203,7 @@ class Campaign(ABC):
             self.stopped_by = f"{self.operator.title} writes nothing in these steps: add one that it acts on"
         elif self._is_stopped_by_doubts():
             self.stopped_by = IN_DOUBT
-        elif self.options.replay not in (str(Case((), order)) for order in self.orders):
+        elif self.options.replay not in [str(Case((), order)) for order in self.orders]:
             cases = self._list_cases(by_order)
             # The user's selection has no part in this, so that `--replay` runs a test as its campaign did.
             self._lasting_lags = choose_lasting_lags(cases)

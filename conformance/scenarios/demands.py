@@ -224,6 +224,6 @@ def _searches_differently(build: Build, other: Scenario, search: Search, limits:
 
 def _outline(model: Model) -> tuple[object, ...]:
     """Return what can be compared of two models without a search."""
-    properties = (*model.always, *model.sometimes, *model.observable, *model.recoverable, *model.eventually)
-    claims = [(each.id, each.sentence) for each in properties]
+    groups = (model.always, model.sometimes, model.observable, model.recoverable, model.eventually)
+    claims = [(each.id, each.sentence) for group in groups for each in group]
     return claims, model.not_guaranteed, model.may_end is None, model.symmetry is None, model.network, [*model.system.initial()]

@@ -84,7 +84,7 @@ def account_for_forbidden(forbidden: Iterable[str], record: Record, checked: Col
         elif name == LOSES_DELETION and not record.compacted:
             lack = f"let kubeproof start the servers, and add {COMPACT_DELETION} to --faults"
         elif not any(guarantee in checked for guarantee in EXCUSES[name].properties):
-            lack = f"test a resource for which {EXCUSES[name].properties[0]} can be checked"
+            lack = f"test a resource for which {next(iter(EXCUSES[name].properties))} can be checked"
         problem = f"the hazard {name} is forbidden, but no phase that has run could provoke it"
         account.demands.append(Demand(DemandKind.HAZARD, name, problem, f"{lack}, or do not forbid it"))
         if not lack:

@@ -95,4 +95,5 @@ def _list_endpoints(tree: Tree) -> list[Tree]:
 def _list_requests(tree: Tree) -> Iterator[HealthRequest]:
     for check in map(_get_check, _list_endpoints(tree)):
         if "path" in check and str(check["path"].content).startswith("/"):
-            yield HealthRequest(*check["path"], has_credentials=bool(strip_sources(check).get("credentials")))
+            path, source = check["path"]
+            yield HealthRequest(path, source, has_credentials=bool(strip_sources(check).get("credentials")))
