@@ -12,6 +12,7 @@ from kubeproof.conformance.commands.check.writes import format_write_diff, index
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
+from kubeproof.conformance.run.demands import DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -111,7 +112,8 @@ def describe_gap(gap: Gap, result: Result, limit_fixes: tuple[Fix, ...]) -> Prob
         places=(Place("", *gap.place),) if gap.place else (),
         fixes=limit_fixes if gap.kind is GapKind.LIMIT else (),
     )
-    if gap.kind is not GapKind.UNCHECKED:
+    says_what_to_do = any(gap == demand.make_gap() for demand in result.unmet if demand.kind is not DemandKind.PROPERTY)
+    if gap.kind is not GapKind.UNCHECKED or says_what_to_do:
         return problem
     reasons = [*dict.fromkeys(list_unchecked(result).values())]
     if gap.properties is None and reasons and gap.reason not in reasons:

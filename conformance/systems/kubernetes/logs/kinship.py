@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from itertools import chain, combinations
+from itertools import chain, combinations, islice
 from math import inf
 from pathlib import Path
 
@@ -67,7 +67,7 @@ class _Marks:
 
     def read_entries(self, entries: Sequence[Entry]) -> None:
         """Take the lines of one component."""
-        self.first_events.update((entry.time, entry.member) for entry in entries[:1] if entry.member)
+        self.first_events.update(islice(((entry.time, entry.member) for entry in entries if entry.member), 1))
         for entry in entries:
             self.ids.update(filter(_ETCD_ID.fullmatch, (entry.member, entry.other)))
             if entry.kind is Kind.CLUSTER and entry.other:

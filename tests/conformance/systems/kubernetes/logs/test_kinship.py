@@ -63,6 +63,9 @@ def make_facts(node, term):
 
 
 FIRST = make_audit_log((0, 9, 10), (1, 10, 11))
+START_OF_ETCD = (
+    json.dumps({"level": "info", "ts": format_time(-1), "caller": "embed/etcd.go:1", "msg": "starting an etcd server"}) + "\n"
+)
 CASES = {
     "two leaders": (make_etcd_log(1), make_etcd_log(2), True, "violated"),
     "two terms": (make_etcd_log(1), make_etcd_log(2, term=3, at=2), True, "holds"),
@@ -77,6 +80,7 @@ CASES = {
     "two nodes of Raft that each lead alone": (make_facts("a", 1), make_facts("b", 1), False, "unknown"),
     "two runs of one node": (make_facts("a", 1), make_facts("a", 2), False, "holds"),
     "a copy": (FIRST, FIRST, False, "holds"),
+    "a copy of a member's log": (START_OF_ETCD + make_etcd_log(1), START_OF_ETCD + make_etcd_log(1), False, "holds"),
 }
 
 
