@@ -30,7 +30,7 @@ def test_a_path_of_a_model_takes_no_option_of_a_trace(tmp_path):
     run(["explore", "register-two-servers", "--out", "saved", "--jobs", "1"], tmp_path)
     path = next((tmp_path / "saved").rglob("*.ndjson"))
     for option in "--rules etcd", "--model register":
-        done = run(["check", path, *option.split()], tmp_path)
+        done = run(["check", str(path), *option.split()], tmp_path)
         assert done.returncode == 3
         assert "with steps of the model" in done.stdout
 
