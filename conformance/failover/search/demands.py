@@ -33,7 +33,9 @@ def account_for_hazards(
     looked_for.update(hazard for searched in done for hazard in searched.scenario.forbid)
     possible = _list_possible(cluster, plan, done, stated)
     for hazard in forbidden:
-        account.gaps += [Gap(GapKind.UNREAD, f"not modelled: {text}", (hazard,)) for text in plan.hiding.get(hazard, ())]
+        for text in plan.hiding.get(hazard, ()):
+            reason = f"not modelled: {text}; so no search of these files can rule out the forbidden hazard {hazard}"
+            account.gaps.append(Gap(GapKind.UNREAD, reason, (hazard,)))
         if hazard in looked_for:
             continue
         account.outside[hazard] = "no search has looked for it" if hazard in possible else "none of these workloads has it"
@@ -46,10 +48,8 @@ def _list_possible(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Searc
     """Return the hazards that the user's cluster may have."""
     possible = {*OF_ANY_CLUSTER, *[hazard for owner in plan.owners for hazard in list_hazards(owner)]}
     has_workload = any(searched.scenario.system == "failover" for searched in done)
-    if cluster.objects and not has_workload:  # Only an election is selected, so the plan has not looked at the workloads.
+    if not (cluster.objects and has_workload):  # A built-in workload or an election says nothing about the user's workloads.
         possible.update(HAZARDS, [PINNED_POD])
-    if not cluster.objects:
-        possible.add("stranded_pod")
     if cluster.plane and cluster.plane.coordinated:
         possible.update(ELECTION_HAZARDS)
     if has_workload and "fault" not in stated:  # The default has the loss of a machine whenever that stops the cluster.

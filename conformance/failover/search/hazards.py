@@ -51,11 +51,9 @@ def demand_hazard(hazard: str, owners: Iterable[UserWorkload]) -> Demand:
     """Return the demand that a search looks for a forbidden hazard."""
     problem = f"{hazard} is forbidden, but no search with these settings looks for it"
     having = next((owner for owner in owners if hazard in list_hazards(owner)), None)
-    fix = f"let `workload` select all searches of {having.ref}" if having else "let `workload` select a workload"
+    fix = f"let `workload` select all searches of {having.ref}" if having else "give and select a workload that can have it"
     if hazard in OF_DELETED_OWNERS:
         fix = f"search a built-in workload without your files, with --set workload={OF_DELETED_OWNERS[hazard]}"
-    elif hazard == "stranded_pod" and not having:
-        fix = "give the manifests of your workloads"
-    elif hazard in NEEDED_FAULTS:
+    elif hazard in NEEDED_FAULTS and (having or hazard in OF_ANY_CLUSTER):
         fix = f"add the fault that causes it, with --set fault={NEEDED_FAULTS[hazard]}"
     return Demand(DemandKind.HAZARD, hazard, problem, fix)

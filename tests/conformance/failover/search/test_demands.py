@@ -119,6 +119,7 @@ def test_a_workload_has_each_hazard_that_its_models_look_for(tmp_path):
 def test_claims_keep_recovery_and_a_pinned_pod_from_passing(tmp_path):
     result = search(tmp_path, [PINNED], "workload=rollout", forbid=["pinned_pod"])
     assert (result.verdict, result.details.properties["pinned_pod"]) == ("unknown", "unknown")
+    assert "volumes of StatefulSet db; so no search of these files can rule out the forbidden hazard pinned_pod" in result.message
     assert "volumes of StatefulSet db" in result.details.not_judged["no_lost_pod"]
     assert any("pinned_pod" in text for text in result.details.not_modelled)
 
@@ -137,6 +138,13 @@ def test_a_forbidden_hazard_that_no_search_looks_for_is_unknown(tmp_path, object
     result = search(tmp_path, objects, "workload=web", forbid=[hazard])
     assert (result.verdict, [demand.name for demand in result.unmet]) == ("unknown", [hazard])
     assert fix in result.message
+
+
+@pytest.mark.parametrize("hazard", ["broken_anti_affinity", "duplicate_pod", "pinned_pod", "stranded_pod"])
+def test_a_built_in_workload_does_not_rule_out_the_hazards_of_the_users(tmp_path, hazard):
+    result = search(tmp_path, [], forbid=[hazard], description={})
+    assert (result.verdict, [demand.name for demand in result.unmet]) == ("unknown", [hazard])
+    assert "give and select a workload" in result.message
 
 
 def test_a_forbidden_hazard_that_no_workload_can_have_passes(tmp_path):
