@@ -52,7 +52,7 @@ FULL_REPLICAS_MAX = 8
 """With more replicas, a search for invariants would not get beyond its first steps."""
 PINNING = (
     "the hazard pinned_pod, in which a crash of the scheduler leaves a pod of {} pending permanently; "
-    "`kubeproof help pinned_pod` says what prevents it"
+    "`kubeproof help pinned_pod` says what to do"
 )
 
 
