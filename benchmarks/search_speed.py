@@ -23,7 +23,7 @@ STATUS = 'bounded=objects("deployments").all(d, d.status.availableReplicas <= 9)
 CASES = {
     "budget": ("two.json",),
     "evictions": ("three.json", "--set", "workload=eviction", "replicas=3"),
-    "example": (str(ROOT / "conformance/cli/examples/cluster.yaml"),),
+    "example": (str(ROOT / "conformance/cli/examples/chart.yaml"),),
     "rollout": ROLLOUT,
     "status": (*ROLLOUT, "--always", STATUS),
 }

@@ -129,7 +129,7 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
       kubeproof failover examples/cluster.yaml
       kubectl get nodes,pods,deploy,sts,ds,pvc,pv,sc -A -o yaml | kubeproof failover - kubeadm.yaml
       kubeproof failover examples/chart.yaml
-      kubeproof failover examples/cluster.yaml --search
+      kubeproof failover examples/chart.yaml --search --set fault=pause workload=creation
       kubeproof failover --interactive
       kubeproof failover --lease 15s --renew 10s --retry 2s
     """

@@ -84,7 +84,7 @@ def test_repeated_steps_are_one_line_and_a_loop_keeps_its_start():
         ),
         (
             "failover --forbid repeated_work --set workload=job fault=etcd-leader deletions=0",
-            ["(conditions.Complete: none -> True, ", "with a fault, nothing: make the Job's work idempotent"],
+            ["(conditions.Complete: none -> True, ", "unless there is a fault; make the Job's work idempotent"],
         ),
         ("failover --forbid concurrent_jobs --set workload=cronjob deletions=0", ["(active: none -> web-"]),
         (

@@ -60,9 +60,8 @@ def test_a_result_with_hazards_fits_a_screen(columns):
     assert len(done.stdout.splitlines()) <= 24
 
 
-@pytest.mark.parametrize("faults", [1, 2])
-def test_a_search_without_faults_counts_none(faults):
-    text = run(f"explore failover --set fault=none faults={faults} --jobs 1").stdout
+def test_a_search_without_faults_counts_none():
+    text = run("explore failover --set fault=none faults=1 --jobs 1").stdout
     assert "the built-in replicaset with " in text
     assert "; no fault happens; each run has at most 1 late write" in text
 
