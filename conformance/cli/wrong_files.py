@@ -85,10 +85,8 @@ PLAN = Kind(
     "try `kubeproof operator FILE -- COMMAND`, where COMMAND starts your operator",
     ("operator", *OF_PLANS),
 )
-CONTROLLER_PLAN = Kind(
-    "a test plan for controllers", "try `kubeproof conform controller-manager FILE`", (*OF_PLANS[:2], "operator")
-)
-SCHEDULER_PLAN = Kind("a test plan for a scheduler", "try `kubeproof conform scheduler FILE`", (*OF_PLANS[1:], "operator"))
+CONTROLLER_PLAN = Kind("a test plan for controllers", "try `kubeproof conform controller-manager FILE`", OF_PLANS[:2])
+SCHEDULER_PLAN = Kind("a test plan for a scheduler", "try `kubeproof conform scheduler FILE`", OF_PLANS[1:])
 PROJECT = Kind("the configuration of a repository", "run `kubeproof verify` in its folder")
 SPECIFICATION = Kind("a formal specification", "try `kubeproof prove FILE`", ("prove", "spec"))
 MODEL = Kind("a model in Python", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))

@@ -160,7 +160,9 @@ ROWS = {
     "plan replaces": slow(
         operator(0, **WITH_POD),
         operator(1, replaces=["kube-scheduler"], steps=[CREATE, {"create": POD}]),
-        operator(3, says="kube-sheduler", replaces=["kube-sheduler"]),
+        operator(3, says="job-controler", replaces=["job-controler"])._replace(
+            command="conform controller-manager plan.yaml -- true"
+        ),
     ),
     "plan steps": slow(
         operator(0, invariants=count("widgets", 1)),
