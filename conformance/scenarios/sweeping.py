@@ -94,6 +94,8 @@ class Fitted:
     scope: list[str] = field(default_factory=list)
     is_timed: bool = True
     """Whether the cluster has all of the user's settings that decide how it recovers."""
+    has_own_workloads: bool = False
+    """Whether the files have manifests, so that no built-in workload stands in for them."""
     write_limits: Mapping[str, float] = field(default_factory=dict)
     """How many seconds a client's write may take, by story."""
 
@@ -159,7 +161,7 @@ def _make_account(
                 else:
                     account.gaps.append(Gap(GapKind.UNCHECKED, f"{spec} was not checked: {reason}", (spec,)))
     for id_ in scenario.forbid:
-        if reason := explain_unreached(id_, plans):
+        if reason := explain_unreached(id_, plans, has_own_workloads=bool(fitted and fitted.has_own_workloads)):
             account.gaps.append(Gap(GapKind.UNCHECKED, f"{id_} was not checked, as {reason}", (id_,)))
         elif tally.tried:
             account.checked.append(id_)

@@ -84,6 +84,7 @@ def sweep_files(
     if keys := table.list_keys(cluster, OF_TABLE):
         fitted.account.extend(table.consult_table(cluster, keys, limits))
         fitted.scope.append(table.state_scope(keys))
+    fitted.has_own_workloads = bool(cluster.objects)
     fitted.write_limits = _read_write_limits(cluster.description)
     return explore_sweep(name, base, limits, how, fitted)
 

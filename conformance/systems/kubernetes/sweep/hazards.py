@@ -40,6 +40,13 @@ UNREACHED = {
 """The hazards that only the search can find, with the reason."""
 OF_PERMANENT_FAULTS = ("outage", "stranded_pod", STUCK_CLIENTS)
 """A sweep has these only in a story with a step that never ends, since each of its single faults heals."""
+OF_SOME_WORKLOADS = {
+    "broken_anti_affinity": "rollout",
+    "overcommitted_node": "scaling",
+    **dict.fromkeys(("miscounted_job", "repeated_work", "unexpected_job", "concurrent_jobs")),
+    **dict.fromkeys(("exceeded_budget", "deleted_replacement", "deleted_claim", "missing_pod")),
+}
+"""The hazards that need a certain kind of workload, each with the built-in one (simulation/rivals.py) that can have it."""
 SIZES = {"replicasets": "replicas", "statefulsets": "replicas", "jobs": "parallelism"}
 Found = Iterator[tuple[str, str]]
 """The ids of hazards, each with a message."""
@@ -50,10 +57,13 @@ def make_hazard(id_: str, message: str) -> AnyFinding:
     return Finding(id_, message, excuse=Excuse(id_, EFFECTS[id_], (id_,), ALL_RELEASES, is_established))
 
 
-def explain_unreached(id_: str, plans: Sequence[Plan]) -> str:
+def explain_unreached(id_: str, plans: Sequence[Plan], *, has_own_workloads: bool) -> str:
     """Return why no branch of some plans can show a hazard and what does, or nothing."""
     if id_ in UNREACHED:
         return f"{UNREACHED[id_]}; `kubeproof failover --search` looks for it"
+    built_in = [plan.workload for plan in plans if not plan.given]
+    if id_ in OF_SOME_WORKLOADS and not (has_own_workloads or OF_SOME_WORKLOADS[id_] in built_in):
+        return "this built-in workload cannot have it; give the manifests of your workloads"
     steps = [step for plan in plans if plan.given for story in plan.given.stories.values() for step in story]
     if id_ in OF_PERMANENT_FAULTS and all(step.end_ms is not None for step in steps):
         return "each fault of this sweep ends; add a story with a permanent one, such as `lose`"

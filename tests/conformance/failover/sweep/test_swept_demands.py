@@ -25,6 +25,22 @@ def test_a_workload_that_is_not_selected_meets_no_demand(sweeper):
     assert (result.verdict, {demand.name for demand in result.unmet}) == ("unknown", {"few", "repeated_work"})
 
 
+@pytest.mark.parametrize(
+    ("objects", "description", "verdict"),
+    [([], None, "unknown"), ([], {}, "unknown"), ([make_workload("ReplicaSet", replicas=1)], None, "holds")],
+)
+def test_only_the_users_own_workloads_rule_out_a_hazard_of_jobs(sweeper, objects, description, verdict):
+    sweeper.choose = lambda found: found[:1]
+    result = sweeper.sweep(objects, description, ["fault=crash"], forbid=["repeated_work"])
+    assert (result.verdict, "give the manifests" in result.message) == (verdict, verdict == "unknown")
+
+
+@pytest.mark.parametrize(("workload", "verdict"), [("rollout", "holds"), ("creation", "unknown")])
+def test_a_built_in_workload_needs_an_anti_affinity_for_its_hazard(sweeper, workload, verdict):
+    sweeper.choose = lambda found: found[:1]
+    assert sweeper.sweep(settings=["fault=crash", f"workload={workload}"], forbid=["broken_anti_affinity"]).verdict == verdict
+
+
 def test_each_kind_of_fault_needs_a_branch(sweeper):
     sweeper.choose = lambda found: [fault for fault in found if fault.kind == "crash"][:1]
     result = sweeper.sweep(settings=["fault=crash,pause", "moments=binding"])
