@@ -20,6 +20,10 @@ NAME_END = (
 _PRIVATE_KEY = r"PRIVATE KEY-----((?s:.+?))(?=-----END |\Z)"
 _PASSWORD_OF_URL = r"""://[^\s/:@]*+:([^\s/@]++(?:@[^\s/@"',]+)*)(?=@)"""  # Go ends it at the last @.
 UNMISTAKABLE = f"{_PRIVATE_KEY}|{_PASSWORD_OF_URL}"
+_FLAG = rf"(?<![\w-])--?(?=\w)[\w.-]{{0,60}}{NAME_END}"
+_QUOTED = r"""\\++"[^"\n]*+"|"(?:[^"\\\n]|\\.)*+"?|'[^'\n]*+'?"""
+_PROSE = r"(?:is|was|must|and|or|flag|option|requires|cannot|string)(?!\S)"
+"""What follows a flag in an error about it, or in a help text."""
 _FORMS = (
     UNMISTAKABLE,
     r":(?!//)([^\s:]{1,200}?)(?=@(?:tcp|unix)\()",  # the address of a database in Go's driver for MySQL, which kine uses
@@ -30,6 +34,11 @@ _FORMS = (
     r"[?&]command=([^\s&]++)",  # the URL of `kubectl exec`
     rf"""{NAME_END}(?:=|(?:\\*+["'])?: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{NAME_END}=([^\s"'\\&]++)""",
+    # A connection string of ODBC or ADO.NET. The variable PWD of a shell has a path.
+    rf"""\b(?i:pwd) ?= ?(?!/)(\{{(?:[^}}]|\}}\}})*+\}}|{_QUOTED}|[^\s"'\\;]++)""",
+    # A flag and its value in a command line, or in a list of arguments.
+    rf"""{_FLAG}[ \t]++(?!-|{_PROSE})({_QUOTED}|[^\s"'\\]++)""",
+    rf"""{_FLAG}\\*+["'],? ?(?!\\*+["']-)({_QUOTED})""",
     r"""(?:Password|Token):(?!nil\b|[&*])([^\s"'\\}]++)""",  # a field of a struct that Go has printed, unless it is a pointer
     rf"(?m:^) *+[\w.-]{{0,60}}{NAME_END} ?[:=] ++(\S++)(?m:$)",  # a line of a configuration file
 )

@@ -22,6 +22,18 @@ CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"
         ("panic: {User:kine Password:hunter22 Token:abc}", "panic: {User:kine Password:<hidden> Token:<hidden>}"),
         ('panic: Config{User:"kine", Password:"hunter 22"}', 'panic: Config{User:"kine", Password:"<hidden>"}'),
         ('login failed, password: "hunter22"', 'login failed, password: "<hidden>"'),
+        ("exec: mysql --user kine --password hunter22 failed", "exec: mysql --user kine --password <hidden> failed"),
+        ("k3s agent --token x --debug", "k3s agent --token <hidden> --debug"),
+        ("run -db.password 'hunter 22' --api-key \"a b\" now", "run -db.password <hidden> --api-key <hidden> now"),
+        ('{"cmd":"run --token \\"a b\\" now"}', '{"cmd":"run --token <hidden> now"}'),
+        ("Command '['join', '--token', 'hunter22']' failed", "Command '['join', '--token', <hidden>]' failed"),
+        ('args ["--password","hunter22","-v"]', 'args ["--password",<hidden>,"-v"]'),
+        ("Server=db;Uid=kine;Pwd=hunter22;Database=state", "Server=db;Uid=kine;Pwd=<hidden>;Database=state"),
+        ("UID=kine;PWD={a;b}}c};APP=x", "UID=kine;PWD=<hidden>;APP=x"),
+        ("PWD=/srv OLDPWD=/", "PWD=/srv OLDPWD=/"),
+        ("--token is required", "--token is required"),
+        ("--token-file /etc/token --password --debug", "--token-file /etc/token --password --debug"),
+        ("the bootstrap-token expired", "the bootstrap-token expired"),
         ("{AutomountServiceAccountToken:nil}", "{AutomountServiceAccountToken:nil}"),
         ("mysql://kine@tcp(db:3306)/state", "mysql://kine@tcp(db:3306)/state"),
         ("panic: tocommit(7) is out of range [lastIndex(3)]", "panic: tocommit(7) is out of range [lastIndex(3)]"),
@@ -29,6 +41,7 @@ CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"
 )
 def test_only_the_credential_is_hidden(text, expected):
     assert conceal_output(text) == expected
+    assert conceal_output(expected) == expected
 
 
 def test_the_last_words_of_a_store():
