@@ -21,7 +21,7 @@ from functools import partial
 from pathlib import PurePath
 from typing import Any, BinaryIO, NamedTuple, cast
 
-from kubeproof.conformance.run.packed import Damaged, TooLarge, decompress_blocks, require_ordinary_ratio
+from kubeproof.conformance.run.packed import Content, Damaged, TooLarge, decompress_blocks, require_ordinary_ratio
 
 MAX_BYTES = 8 << 30
 """The size of all members when they are unpacked."""
@@ -53,12 +53,18 @@ class _Budget:
     def __init__(self) -> None:
         self._sizes: dict[PurePath, int] = {}
         self._total = 0
-        self._packed = MAX_BYTES
+        self._contents: dict[PurePath, int] = {}
+        self._content_total = 0
+        self.packed = 0
+        """The size of the outermost archive without padding, which is known once it is listed."""
 
-    def set_packed_size(self, size: int) -> None:
-        """Note the size of the outermost archive, which is known once it is listed. Raises TooLarge."""
-        self._packed = size
-        require_ordinary_ratio(size, self._total)
+    def charge_content(self, path: PurePath, size: int) -> None:
+        """Note how much was read of a member. Its declared size does not tell how much of it is padding. Raises TooLarge."""
+        more = size - self._contents.get(path, 0)
+        if more > 0:
+            require_ordinary_ratio(self.packed, self._content_total + more)
+            self._contents[path] = size
+            self._content_total += more
 
     def charge(self, path: PurePath, size: int) -> None:
         """Note that a member has at least this size. Raises TooLarge."""
@@ -70,7 +76,6 @@ class _Budget:
         total = self._total + size - (known or 0)
         if total > MAX_BYTES:
             raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
-        require_ordinary_ratio(self._packed, total)
         self._sizes[path] = size
         self._total = total
 
@@ -88,6 +93,7 @@ class _Copy:
         self.damage = ""
         self._blocks = blocks
         self.size = 0
+        self.content = Content()
         self._position = 0
 
     def fill(self, size: int) -> None:
@@ -96,6 +102,7 @@ class _Copy:
         try:
             while self.size < size and (block := next(self._blocks, None)) is not None:
                 self.size += self.file.write(block)
+                self.content.add(block)
                 if self.size > MAX_BYTES:
                     raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
         except TooLarge:
@@ -154,7 +161,7 @@ class Archive:
         except _ERRORS as error:
             self.damage = f"expected whole {self.kind} data: {error}"
         if outer is None:
-            self._budget.set_packed_size(self._copy.size)
+            self._budget.packed = self._copy.content.size
         self.damage = self._copy.damage or self.damage
         if not self.files:
             raise Damaged(self.damage or f"expected files in the {self.kind} archive, found none")
@@ -162,11 +169,14 @@ class Archive:
     def read(self, path: PurePath, block_bytes: int) -> Iterator[bytes]:
         """Yield the contents of a member, which may be compressed again. Raises Damaged."""
         size = 0
+        content = Content()
         try:
             with self.files[path].open() as file:
                 for block in decompress_blocks(file, block_bytes):
                     size += len(block)
+                    content.add(block)
                     self._budget.charge(path, size)
+                    self._budget.charge_content(path, content.size)
                     yield block
         except _ERRORS as error:
             raise Damaged(f"expected whole {self.kind} data: {error}") from error

@@ -21,6 +21,9 @@ RATIO_MAX = 500
 """How many times its own size a file may unpack to. Otherwise a few kilobytes could keep a check busy for hours."""
 FREE_BYTES = 16 << 20
 """The size up to which any ratio is accepted."""
+PADDING_MAX = 128 << 20
+"""The zeros in a row that do not count for the ratio. etcd preallocates 64 MB for each file of its write-ahead log."""
+_ALL_PADDING_MAX = 8 << 30
 
 
 class Damaged(Exception):
@@ -35,6 +38,25 @@ def require_ordinary_ratio(packed: int, unpacked: int) -> None:
     """Raise TooLarge if so few bytes have unpacked to so many."""
     if unpacked > max(FREE_BYTES, RATIO_MAX * packed):
         raise TooLarge(f"expected a file that unpacks to at most {RATIO_MAX} times its size; if you trust it, unpack it first")
+
+
+class Content:
+    """Measures the `size` of unpacked data without its padding, which packs to almost nothing and takes no work to skip."""
+
+    def __init__(self) -> None:
+        self.size = 0
+        self._padding = 0
+        self._zeros_in_row = 0
+
+    def add(self, block: bytes) -> None:
+        """Count the next block."""
+        is_empty = block.startswith(b"\0") and block == bytes(len(block))  # This is far quicker than `strip`.
+        self._zeros_in_row = self._zeros_in_row + len(block) if is_empty else 0
+        padding = 0
+        if self._zeros_in_row <= PADDING_MAX and self._padding < _ALL_PADDING_MAX:
+            padding = len(block) if is_empty else len(block) - len(block.strip(b"\0"))
+        self._padding += padding
+        self.size += len(block) - padding
 
 
 class Source(Protocol):
@@ -77,11 +99,11 @@ class _Counted:
 def _decompress(packing: _Compression, source: Source, size: int) -> Iterator[bytes]:
     """Yield the contents, and translate each library's errors for bad data into Damaged."""
     counted = _Counted(source)
-    unpacked = 0
+    content = Content()
     try:
         for block in packing.contents(cast(BinaryIO, counted), size):
-            unpacked += len(block)
-            require_ordinary_ratio(counted.size, unpacked)
+            content.add(block)
+            require_ordinary_ratio(counted.size, content.size)
             yield block
     except (EOFError, zlib.error, lzma.LZMAError) as error:
         raise Damaged(f"expected whole {packing.name} data: {error}") from error

@@ -10,15 +10,20 @@ import tarfile
 import time
 import zipfile
 from functools import cache
+from pathlib import Path
 
 import psutil
 import pytest
 
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_chunks
 from tests.commands import run
 
 MIB = 1 << 20
 RATIO = "unpacks to at most 500 times its size"
 BLANK = b" " * (MIB - 1) + b"\n"
+ZEROS = bytes(1_000_000)
+AUDIT_LOG = Path(__file__).parents[3] / "conformance/cli/examples/ports/audit.log"
 HEADER = b'{"kubeproof":"run","version":1,"system":"raft"}\n'
 JOB = """\
 apiVersion: batch/v1
@@ -68,7 +73,7 @@ def test_a_file_that_unpacks_to_gigabytes_is_refused(tmp_path, command, compress
     assert (code, RATIO in output) == (3, True), output
 
 
-def test_an_archive_is_refused_by_the_sizes_that_it_declares(tmp_path):
+def test_a_member_of_a_zip_archive_is_refused_when_it_is_read(tmp_path):
     (tmp_path / "bomb.zip").write_bytes(pack_zip(BLANK * 32))
     code, output = run_capped("check bomb.zip --jobs 1", tmp_path)
     assert (code, RATIO in output) == (3, True), output
@@ -82,6 +87,51 @@ def test_the_members_of_an_archive_share_the_limit(tmp_path):
             entry.size = len(member)
             archive.addfile(entry, io.BytesIO(member))
     code, output = run_capped("check bomb.tar --jobs 1", tmp_path)
+    assert (code, RATIO in output) == (3, True), output
+
+
+def pack_tar(compress, members):
+    """Return a compressed tar archive. Each part is a stream of its own, so that equal ones are compressed only once."""
+    compress = cache(compress)
+    streams = []
+    for name, parts in members.items():
+        entry = tarfile.TarInfo(name)
+        entry.size = sum(map(len, parts))
+        streams += map(compress, [entry.tobuf(), *parts, bytes(-entry.size % tarfile.BLOCKSIZE)])
+    return b"".join([*streams, compress(bytes(tarfile.RECORDSIZE))])
+
+
+def list_bundle(files):
+    """Return an audit log beside the preallocated files of etcd."""
+    wal = [b"\x04\0\0\0\0\0\0\x84\x08\x04\x10\0", *[ZEROS] * 64]
+    return {f"server-{number}/member/wal/0.wal": wal for number in range(files)} | {"audit.log": [AUDIT_LOG.read_bytes()]}
+
+
+@pytest.mark.parametrize("compress", [gzip.compress, compress_zstd], ids=["gz", "zst"])
+def test_the_preallocated_files_of_etcd_change_no_verdict(tmp_path, compress):
+    for name, files in ("plain", 0), ("padded", 3):
+        (tmp_path / name).write_bytes(pack_tar(compress, list_bundle(files)))
+    code, output = run_capped("check padded --jobs 1", tmp_path)
+    assert code == run_capped("check plain --jobs 1", tmp_path)[0] != 3, output
+
+
+@pytest.mark.parametrize("name", ["report.tar.gz", "report.zip"])
+def test_a_preallocated_file_is_read_to_its_end(tmp_path, name):
+    members = list_bundle(1)
+    if name.endswith(".zip"):
+        with zipfile.ZipFile(tmp_path / name, "w", zipfile.ZIP_DEFLATED) as archive:
+            for member, parts in members.items():
+                archive.writestr(member, b"".join(parts))
+    else:
+        (tmp_path / name).write_bytes(pack_tar(gzip.compress, members))
+    member, parts = next(iter(members.items()))
+    assert sum(map(len, read_chunks(str(tmp_path / name / member), Limits()))) == sum(map(len, parts))
+
+
+@pytest.mark.parametrize("filler", [ZEROS, BLANK], ids=["zeros", "blanks"])
+def test_a_huge_log_beside_preallocated_files_is_refused(tmp_path, filler):
+    (tmp_path / "bomb").write_bytes(pack_tar(gzip.compress, list_bundle(1) | {"etcd.log": [filler] * 4000}))
+    code, output = run_capped("check bomb --jobs 1", tmp_path)
     assert (code, RATIO in output) == (3, True), output
 
 
