@@ -30,5 +30,6 @@ or a drain that never finishes. `checking` is the entry point, and the work flow
    - `caveats`, `preferences` and `headroom` say what a pass rests on, and `unneeded` warns of acceptances that hide nothing.
    - `demands` names what the user has asked for, and what neither a result nor the `ledger` of the reading has used.
      `chart_demands` does so for the settings of charts, and `hidden_values` keeps their values out of errors.
+     `set_values` keeps them out of results and Runs.
    - `incidents/` turns the outcomes into explanations and suggested fixes, and `repairs/` these into edits of files.
 """

@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -76,6 +77,7 @@ from kubeproof.conformance.manifests.searches import (
     name_idle,
     note_omitted,
 )
+from kubeproof.conformance.manifests.set_values import SetValues
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.traffic import HAZARDS
 from kubeproof.conformance.manifests.unread_changes import narrow_search
@@ -90,6 +92,7 @@ from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
@@ -132,6 +135,15 @@ class _Check:
     def note_apart(self, inputs: Inputs, application: Application) -> Inputs:
         """Return the assessed inputs of an application with a remark for each invariant that may miss another one."""
         return note_apart(inputs, application, self.applications, self.other_entries)
+
+    def find_set_values(self, inputs: Inputs) -> SetValues:
+        """Return what the objects of an application have of the values of `--set`."""
+        given = (manifest.value for _, manifest in chain(inputs.given, inputs.formerly_given))
+        return SetValues(read_assignments(self.settings.set, self.settings.set_string), given)
+
+    def report_assessed(self, subject: str, inputs: Inputs) -> Result:
+        """Return the result of an application of which only invariants were evaluated."""
+        return self.find_set_values(inputs).conceal(report_assessed(subject, inputs, self.accepted))
 
 
 def check_applications(
@@ -355,7 +367,7 @@ def _prepare_application(
     own = select_for(application, invariants)
     if base and application.name in base.reassessed:
         base.checked.append(subject)
-        return [report_assessed(subject, check.note_apart(base.assessed[application.name], application), accepted)]
+        return [check.report_assessed(subject, check.note_apart(base.assessed[application.name], application))]
     try:
         inputs = _read_versions(check, application, old, limits)
         if old and not old.error:
@@ -374,12 +386,12 @@ def _prepare_application(
         ):
             return [*results]
         if base and (assessed := base.assessed.get(application.name)) and assessed.assessment.has_new_findings:
-            return [report_assessed(subject, assessed, accepted)]
+            return [check.report_assessed(subject, assessed)]
         if own and isinstance(error, NoWorkload) and not old:
             inputs = decode_rendered(render_application(application, settings, limits).application, settings, own)
             inputs = inputs.assess(own, own, (), knows_deployed=check.knows_deployed)
             if inputs.assessment.findings or (inputs.assessment.evaluated and not isinstance(error, OnlyPolicies)):
-                return [report_assessed(subject, check.note_apart(inputs, application), accepted)]
+                return [check.report_assessed(subject, check.note_apart(inputs, application))]
         raise error if isinstance(error, NoWorkload) else NoWorkload(*error.args) from None
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
@@ -450,6 +462,7 @@ def _search(
     )
     events = [*dict.fromkeys(settings.events)]
     finder = _create_finder(settings, limits, check.invariants, application, None if inputs.old is None else old, inputs)
+    set_values = check.find_set_values(inputs)
     try:
         results = check_manifests(
             subject,
@@ -462,11 +475,15 @@ def _search(
             explorer=check.explorer,
             suggest=check.suggest,
             finder=finder,
+            set_values=set_values,
         )
     except LimitReached as limit:
         return [_report_limit(subject, limit, started)]
     except InvalidInput as error:  # The exploration knows objects by their names only.
-        where, _, problem_ = error.args
+        where, line, problem_ = error.args
+        problem_ = set_values.hide(problem_)
+        error.args = where, line, problem_
+        error.gist = set_values.hide(error.gist)
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
         raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
     if not has_only_invariants and any("failover" in list_event_names(event) for event in events):
@@ -478,7 +495,7 @@ def _search(
     candidates = locate_fixes(results, inputs)
     if base:
         base.candidates.setdefault(subject, {}).update(candidates)
-    return results
+    return [*map(set_values.conceal, results)]
 
 
 def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[Acceptance]) -> Inputs:

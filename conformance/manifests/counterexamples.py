@@ -128,6 +128,14 @@ def imitate(example: Counterexample, cluster: Cluster, names: Mapping[Ref, Ref],
 
     Raises LimitReached.
     """
+    own = repeat_effects(example, cluster, names, limits)
+    if own is None or own.identity.code != example.identity.code:
+        return None
+    return replace(own, overtakings=example.overtakings, needs_delay=example.needs_delay, conflict=example.conflict)
+
+
+def repeat_effects(example: Counterexample, cluster: Cluster, names: Mapping[Ref, Ref], limits: Limits) -> Counterexample | None:
+    """Take steps with the effects of a counterexample's. Return None unless its property then fails. Raises LimitReached."""
     group = [names[ref] for ref in example.group]
     workloads = [workload for workload in cluster.inventory.workloads if workload.ref in group]
     name, subject, *code = get_target(example.violation)
@@ -143,10 +151,7 @@ def imitate(example: Counterexample, cluster: Cluster, names: Mapping[Ref, Ref],
                 break
         else:
             return None
-    own = run.finish(name, subject and names[subject], *code)
-    if own is None or own.identity.code != example.identity.code:
-        return None
-    return replace(own, overtakings=example.overtakings, needs_delay=example.needs_delay, conflict=example.conflict)
+    return run.finish(name, subject and names[subject], *code)
 
 
 def _pair_targets(writes: Sequence[Write], others: Sequence[Write], known: Mapping[Ref, Ref]) -> dict[Ref, Ref] | None:

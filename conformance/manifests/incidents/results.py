@@ -51,6 +51,7 @@ from kubeproof.conformance.manifests.preferences import PREFERENCE
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect, Risk
+from kubeproof.conformance.manifests.set_values import SetValues
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.manifests.starts import derive_problem, is_installed_at_minimum, resize
 from kubeproof.conformance.run.decision import Account, Decision, decide
@@ -100,6 +101,7 @@ def check_manifests(
     explorer: Explorer,
     suggest: bool = True,
     finder: ValuesFinder | None = None,
+    set_values: SetValues | None = None,
 ) -> list[Result]:
     """Return a result for each event. Raises InvalidInput.
 
@@ -179,7 +181,7 @@ def check_manifests(
     adviser = None
     if suggest and inputs.has_workloads:
         adviser = Adviser(problem, exploration.outcomes, limits, explorer, finder, stand_ins, inputs.application)
-    reporter = _Reporter(subject, inputs, problem, out, adviser, offers_entries=only_new)
+    reporter = _Reporter(subject, inputs, problem, out, adviser, offers_entries=only_new, set_values=set_values)
     results = []
     for outcome in outcomes:
         if explorer.is_postponed(outcome.event):
@@ -271,6 +273,7 @@ class _Reporter:
     adviser: Adviser | None
     offers_entries: bool = True
     """Whether each violation gets the entry that accepts it."""
+    set_values: SetValues | None = None
 
     def build_result(self, outcome: Outcome, account: Account, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
@@ -337,7 +340,7 @@ class _Reporter:
                     assessment = self.inputs.assessment
                     old = tuple(assessment.deployed) if any(each.reads_old_object for each in assessment.evaluated) else None
                     problem = Problem(tuple(assessment.objects), old, tuple(assessment.evaluated), release=self.problem.release)
-                runs.write(file, source, problem, counterexample, places)
+                runs.write(file, source, problem, counterexample, places, self.set_values or SetValues())
         advice = (
             self.adviser.suggest(counterexample, self.inputs.origins) if self.adviser and counterexample.group else Advice([])
         )

@@ -24,7 +24,8 @@ The events have these actions, with their `args` in brackets:
 
 - `old_object`, `object`, `written_object` (`object`): An object of the deployed version (`--from`), an object of your
   manifests, or an object that only your invariants read. These events come first. The values of `env` and similar fields are
-  hidden, unless an invariant reads them.
+  hidden, unless an invariant reads them. A value of `--set` is replaced by a text such as `hidden-1-0`, unless the replay
+  needs it.
 - `start`: `state` has all `nodes` and `pods`, by name.
 - `step` (`stage`, `key`, `writes`): The actor takes one of its possible steps, which `key` identifies. Each write has a `verb`
   and an `object`, and may have a `node`, or the replicas `before` and `after`. `state` has the nodes and pods that have
@@ -37,14 +38,15 @@ Every event also has `args.sentence`, which describes it in English. A replay co
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import zip_longest
 from typing import Literal, NamedTuple, TypeVar
 
 import msgspec
 from msgspec import UNSET, Struct, UnsetType, structs
 
-from kubeproof.conformance.manifests.counterexamples import Diverged, walk
+from kubeproof.conformance.manifests.counterexamples import Diverged, repeat_effects, walk
 from kubeproof.conformance.manifests.incidents import SYSTEM
 from kubeproof.conformance.manifests.incidents.narratives import (
     describe_ending,
@@ -54,6 +56,8 @@ from kubeproof.conformance.manifests.incidents.narratives import (
 )
 from kubeproof.conformance.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.manifests.problem import Change, Problem, Scores
+from kubeproof.conformance.manifests.set_values import SetValues
+from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import Limits
@@ -144,7 +148,9 @@ class Retraced(NamedTuple):
     events: int
 
 
-def write(file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place]) -> None:
+def write(
+    file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place], values: SetValues
+) -> None:
     """Write the Run of a counterexample. It has confidential values only if an invariant may read them."""
     violation = counterexample.violation
     options = _Options(
@@ -171,16 +177,64 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
     )
     objects = [
         Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
-        for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
-        for value in values
+        for action, given in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
+        for value in given
         if value["kind"] != "Secret"
     ]
     if problem.invariants or counterexample.detail:
         options.detail = counterexample.detail
-    if concealer.placeholders:
+    if concealer.placeholders or values.texts:
         options.digests = dict(counterexample.digests)
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
-    write_run(file, header, [*objects, *_generate_events(counterexample)])
+    if values.texts:
+        write_run(file, header, _hide_set_values(options, objects, counterexample, values))
+    else:
+        write_run(file, header, [*objects, *_generate_events(counterexample)])
+
+
+def _hide_set_values(options: _Options, objects: Sequence[Event], example: Counterexample, values: SetValues) -> list[Event]:
+    """Return the events of a Run without the values of `--set`, except those without which the violation does not occur."""
+
+    def hide(events: Iterable[Event], kept: Collection[str]) -> list[Event]:
+        return [
+            structs.replace(each, args=values.replace(each.args, kept), state=values.replace(each.state, kept)) for each in events
+        ]
+
+    def rename(write: Write, kept: Collection[str]) -> Write:
+        """A zone is named by the value of a label."""
+        name, detail = values.replace([write.target.name, write.detail], kept)
+        return write._replace(target=write.target._replace(name=name), detail=detail)
+
+    def rewrite(kept: Collection[str]) -> list[Event]:
+        hidden = hide(objects, kept)
+        steps = [replace(step, writes=tuple(rename(write, kept) for write in step.writes)) for step in example.steps]
+        found = _repeat(options, hidden, replace(example, steps=tuple(steps)))
+        return [*hidden, *_generate_events(found)] if found else []
+
+    if events := rewrite(()):
+        return events
+    needed = {*values.texts}
+    for text in values.texts:
+        if rewrite(needed - {text}):
+            needed.remove(text)
+    return rewrite(needed) or hide([*objects, *_generate_events(example)], ())
+
+
+def _repeat(options: _Options, objects: Sequence[Event], example: Counterexample) -> Counterexample | None:
+    """Return the same counterexample for objects with placeholders, if any. Their labels give ReplicaSets other names."""
+    new, old, written = (
+        [event.args["object"] for event in objects if event.args and event.action == action]
+        for action in (OBJECT, OLD_OBJECT, WRITTEN_OBJECT)
+    )
+    try:
+        problem = _rebuild_problem(options, new, old, written)
+        if not example.steps:
+            return walk(problem, options.event, options.group, [], options.property, options.subject, Limits(), example.detail)
+        names = {ref: ref for ref in (*example.group, example.subject) if ref}
+        # A Run has no code of a violation, which may derive from a value.
+        return repeat_effects(replace(example, violation=example.violation._replace(code="")), Cluster(problem), names, Limits())
+    except InvalidInput:  # A placeholder is not valid in some field.
+        return None
 
 
 def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:

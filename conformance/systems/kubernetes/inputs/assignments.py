@@ -21,6 +21,7 @@ SET_JSON = "--set-json"
 EXPECTED = "expected KEY=VALUE here and in --set-string, with a backslash before each comma of a value"
 ASSIGNMENT = re.compile(r"((?:\\.|[^\\=,])+)=(\{(?:\\.|[^\\}])*\}|(?:\\.|[^\\,])*)(?:,|\Z)", re.DOTALL)
 FIELD = re.compile(r"(?:\\.|[^\\.\[])+", re.DOTALL)
+ITEM = re.compile(r"(?:\\.|[^\\,])+", re.DOTALL)
 PUBLIC = re.compile(r"true|false|null|\d{0,2}", re.IGNORECASE)
 """The values that keep no secret, and that often decide which templates are rendered."""
 HIDDEN = "***"
@@ -58,6 +59,15 @@ class Assignment(NamedTuple):
         if PUBLIC.fullmatch(self.value):
             return self
         return self._replace(value=str(MASKED_NUMBER) if self.value.isdigit() else MASKED_TEXT)
+
+    def list_secrets(self) -> list[str]:
+        """Return the scalars of its value as a chart gets them, apart from those that keep no secret."""
+        if self.flag == SET_JSON:
+            texts = [*_list_scalars(json.loads(self.value))]
+        else:
+            items = ITEM.findall(self.value[1:-1]) if self.value.startswith("{") else [self.value]
+            texts = [re.sub(r"(?s)\\(.)", r"\1", item) for item in items]
+        return [text.strip() for text in texts if not PUBLIC.fullmatch(text.strip())]
 
     def replaces(self, option: str) -> bool:
         """Return whether a deployer's option sets the same key. Helm would prefer its `--set-string` to the user's `--set`."""
@@ -107,6 +117,14 @@ def _spell(value: Any) -> Any:
     if isinstance(value, dict):
         return {field: _spell(member) for field, member in value.items()}
     return json.dumps(value) if value is None or isinstance(value, bool) else str(value)
+
+
+def _list_scalars(value: Any) -> Iterator[str]:
+    if isinstance(value, list | dict):
+        for member in value.values() if isinstance(value, dict) else value:
+            yield from _list_scalars(member)
+    else:
+        yield _spell(value)
 
 
 def _mask_json(value: Any) -> Any:

@@ -1,0 +1,105 @@
+"""A value of `--set` that a chart puts into a field which is otherwise shown reaches no output, and the Runs still replay."""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.manifests.set_values import SetValues
+from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
+from tests.commands import run
+from tests.confidential.markers import PIN, PREFIX, encode, find_markers
+from tests.confidential.test_outputs import list_formats
+from tests.conformance.cli.test_repositories import needs_helm
+
+TEMPLATE = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ .Values.name }}
+  annotations: {example.com/a: {{ b64enc .Values.note }}, kubernetes.io/description: "pin {{ .Values.pin }}"}
+spec:
+  replicas: 2
+  strategy: {type: {{ .Values.strategy }} }
+  selector: {matchLabels: {app: {{ .Values.label }} }}
+  template:
+    metadata: {labels: {app: {{ .Values.label }}, copy: {{ .Values.note | upper | trunc 20 }} }}
+    spec:
+      nodeSelector: {topology.kubernetes.io/zone: {{ .Values.pool }} }
+      containers: [{name: web, image: "web:{{ .Values.tag }}", workingDir: "/{{ .Values.note }}"}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: front}
+spec: {selector: {app: {{ .Values.label }} }, ports: [{port: 80}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: other}
+spec: {selector: {app: {{ .Values.label }}x }, ports: [{port: 80}]}
+"""
+VALUES = (
+    f"--set name=storefront,strategy=Recreate,label={PREFIX}l,pool={PREFIX}p,tag={PREFIX}7,note={PREFIX}{'n' * 30}"
+    f" --set-string pin={PIN}"
+)
+INVARIANT = "old=objects('deployments').all(each, !each.spec.template.spec.containers[0].image.endsWith('7'))"
+
+
+@pytest.fixture(autouse=True)
+def _chart(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("web/templates").mkdir(parents=True)
+    Path("web/Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 0.1.0\n")
+    Path("web/templates/web.yaml").write_text(TEMPLATE)
+    Path("out").mkdir()
+
+
+def replay_all():
+    runs = sorted(Path("out").glob("*.ndjson"))
+    assert runs
+    for file in runs:
+        done = run(["replay", str(file)])
+        assert (done.returncode, "REPRODUCED" in done.stdout) == (0, True), done.stdout + done.stderr
+    return "".join(file.read_text() for file in runs)
+
+
+@needs_helm
+@pytest.mark.long
+@pytest.mark.parametrize("options", ["--event zone_loss --event rollout", "--from old --only-new --event rollout"])
+def test_no_output_has_a_value_and_the_runs_replay(options):
+    pytest.importorskip("jinja2")
+    shutil.copytree("web", "old")
+    Path("old/templates/web.yaml").write_text(TEMPLATE.replace("{{ .Values.strategy }}", "RollingUpdate").replace("web:", "old:"))
+    for arguments in list_formats(f"manifests web {VALUES} {options} --out out --jobs 1"):
+        done = run(arguments)
+        assert (done.returncode, "storefront" in done.stdout, "Recreate" in done.stdout) == (1, True, True), done.stderr
+        outputs = {path.name: path.read_text() for path in Path("out").iterdir()} | {"printed": done.stdout + done.stderr}
+        for name, text in outputs.items():
+            assert not find_markers(text) + find_markers(text.lower()), name
+    assert "hidden-" in replay_all()
+
+
+@needs_helm
+@pytest.mark.long
+def test_a_run_keeps_only_the_value_that_its_violation_depends_on():
+    done = run([*f"manifests web {VALUES} --event install --no-suggestions --out out --jobs 1 --always".split(), INVARIANT])
+    assert (done.returncode, find_markers(done.stdout)) == (1, []), done.stderr
+    text = replay_all()
+    assert f"web:{PREFIX}7" in text
+    assert not find_markers(text.replace(f"web:{PREFIX}7", ""))
+
+
+def test_equal_values_stay_equal_and_different_ones_different():
+    labels = {"a": "hunter", "b": "hunter", "c": "hunter22", "d": "Hunter", "e": "ab", "f": "a,b", "g": encode("hunter")}
+    value = {"metadata": {"name": "shop-cab", "labels": labels}}
+    values = SetValues(read_assignments([r"a=hunter,b={hunter22,ab},c=a\,b,d=shop"], []), [value])
+    metadata = values.replace(value, ())["metadata"]
+    assert metadata["name"] == "shop-cab"
+    assert [*metadata["labels"].values()] == [f"hidden-{number}-0" for number in (1, 1, 2, 3, 4, 5, 6)]
+
+
+def test_the_values_of_a_table_are_hidden():
+    value = {"metadata": {"annotations": {"a": f"{PREFIX} and {PIN}"}}}
+    values = SetValues(read_assignments({"items": [{"a": PREFIX}, PIN]}, []), [value])
+    assert not find_markers(json.dumps(values.replace(value, ())))
