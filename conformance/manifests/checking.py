@@ -139,7 +139,9 @@ class _Check:
     def find_set_values(self, inputs: Inputs) -> SetValues:
         """Return what the objects of an application have of the values of `--set`."""
         given = (manifest.value for _, manifest in chain(inputs.given, inputs.formerly_given))
-        return SetValues(read_assignments(self.settings.set, self.settings.set_string), given)
+        chart = inputs.application and inputs.application.chart
+        paths = chain((origin.file for origin in inputs.origins.values()), chart.values if chart else ())
+        return SetValues(read_assignments(self.settings.set, self.settings.set_string), given, paths)
 
     def report_assessed(self, subject: str, inputs: Inputs) -> Result:
         """Return the result of an application of which only invariants were evaluated."""
@@ -494,7 +496,10 @@ def _search(
     results = point_at_changes(results, inputs, base.folder if base else None)
     candidates = locate_fixes(results, inputs)
     if base:
-        base.candidates.setdefault(subject, {}).update(candidates)
+        for patch, ways in candidates.items():
+            # A diff is an output, too. The repairs know a suggestion by the patch that its result shows.
+            discreet = [edits for edits in ways if all(set_values.hide(edit.text) == edit.text for edit in edits)]
+            base.candidates.setdefault(subject, {})[set_values.hide(patch)] = discreet
     return [*map(set_values.conceal, results)]
 
 

@@ -10,11 +10,14 @@ import dataclasses
 import re
 from base64 import b64encode
 from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import cache, cached_property
+from pathlib import Path
 from typing import Any, cast
 
 from msgspec import Struct, structs
 
 from kubeproof.conformance.manifests.cluster.images import advance_image
+from kubeproof.conformance.run.details.manifests import Suggestion
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import Assignment
 from kubeproof.conformance.systems.kubernetes.objects.confidential import COPY_MIN, Placeholders
@@ -39,17 +42,20 @@ PREFIX_MIN = 12
 
 
 class SetValues:
-    """The `texts` in some objects that come from assignments, apart from those that are also a name, a number or a setting."""
+    """The `texts` in some objects that come from assignments, apart from those that are also a name, a number or a setting.
 
-    def __init__(self, assignments: Iterable[Assignment] = (), objects: Iterable[Json] = ()) -> None:
-        forms = {form for each in assignments for value in each.list_secrets() for form in _list_forms(value)}
-        self._pattern = re.compile("|".join(pattern for _, pattern in sorted(forms, reverse=True)), re.IGNORECASE)
+    The `paths` of the application count as names, since a result cites them.
+    """
+
+    def __init__(self, assignments: Iterable[Assignment] = (), objects: Iterable[Json] = (), paths: Iterable[str] = ()) -> None:
+        self._forms = {form for each in assignments for value in each.list_secrets() for form in _list_forms(value)}
+        self._starts = {text[:PREFIX_MIN].lower() for text, _ in self._forms}
         self._placeholders = Placeholders()
         found: dict[str, None] = {}
-        self._public: set[str] = set()
-        for value in objects if forms else ():
+        self._public = {copy for path in paths for copy in self._find(path)} if self._forms else set()
+        for value in objects if self._forms else ():
             for text, is_public in _list_texts(value, "", is_free=False):
-                copies = self._pattern.findall(text)
+                copies = self._find(text)
                 found |= dict.fromkeys(copies)
                 self._public.update(copies if is_public else ())
         self.texts = [text for text in found if text not in self._public]
@@ -77,21 +83,49 @@ class SetValues:
             return self._substitute(value, kept, lambda text: f"hidden-{self._placeholders.assign_number(text)}-0")
         return value
 
+    @cached_property
+    def _pattern(self) -> re.Pattern[str]:
+        longest_first = sorted(self._forms, key=lambda form: (len(form[0]), form), reverse=True)
+        return re.compile("|".join(pattern for _, pattern in longest_first), re.IGNORECASE)
+
+    def _find(self, text: str) -> list[str]:
+        """Return the copies in a text. The pattern has dozens of branches for each value, so it reads only likely texts."""
+        lower = text.lower()
+        return self._pattern.findall(text) if any(start in lower for start in self._starts) else []
+
     def _substitute(self, text: str, kept: Collection[str], replace: Callable[[str], str]) -> str:
         def choose(found: re.Match[str]) -> str:
             is_hidden = found[0].lower() in self._hidden and found[0] not in self._public and found[0] not in kept
-            return replace(found[0]) if is_hidden else found[0]
+            return replace(found[0]) if is_hidden and not _is_own_word(found[0].lower()) else found[0]
 
-        return self._pattern.sub(choose, text) if self.texts else text
+        return self._pattern.sub(choose, text) if self.texts and self._find(text) else text
 
 
-def _list_forms(value: str) -> Iterator[tuple[int, str]]:
-    """Yield the patterns of what charts commonly make of a value, each after its length."""
+@cache
+def _is_own_word(text: str) -> bool:
+    """Return whether the sentences, ids and patches of this package may have a word, such as `node`.
+
+    To replace it would spoil them, and would tell the value to everyone who knows the sentence.
+    """
+    return text.isalpha() and text in _read_own_texts() and bool(re.search(_make_pattern(text), _read_own_texts()))
+
+
+@cache
+def _read_own_texts() -> str:
+    return "".join(path.read_text("utf-8") for path in Path(__file__).parent.rglob("*.py")).lower()
+
+
+def _make_pattern(text: str) -> str:
+    """A short value occurs within words by chance."""
+    return re.escape(text) if len(text) >= COPY_MIN else rf"(?<![^\W_]){re.escape(text)}(?![^\W_])"
+
+
+def _list_forms(value: str) -> Iterator[tuple[str, str]]:
+    """Yield what charts commonly make of a value, each with its pattern."""
     for text in value, b64encode(value.encode(errors="replace")).decode(), value.replace("+", "_"), *_list_later_tags(value):
-        # A short value occurs within words by chance.
-        yield len(text), re.escape(text) if len(text) >= COPY_MIN else rf"(?<![^\W_]){re.escape(text)}(?![^\W_])"
+        yield text, _make_pattern(text)
     for length in range(PREFIX_MIN, min(len(value), NAME_LENGTH + 1)):
-        yield length, rf"{re.escape(value[:length])}(?![\w./-])"
+        yield value[:length], rf"{re.escape(value[:length])}(?![\w./-])"
 
 
 def _list_later_tags(tag: str) -> list[str]:
@@ -126,6 +160,8 @@ def _map_texts(value: Any, change: Callable[[str], str]) -> Any:
     def map_fields(names: Iterable[str]) -> dict[str, Any]:
         return {name: _map_texts(getattr(value, name), change) for name in names if name not in IDENTIFIERS}
 
+    if isinstance(value, Suggestion) and change(written := value.values or value.patch) != written:
+        value = structs.replace(value, is_tested=False)  # It cannot be applied with its placeholders.
     if isinstance(value, Struct):
         return structs.replace(value, **map_fields(value.__struct_fields__))
     if dataclasses.is_dataclass(value) and not isinstance(value, type):

@@ -6,12 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.manifests.causes import Reason
 from kubeproof.conformance.manifests.set_values import SetValues
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, Suggestion
+from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from tests.commands import run
 from tests.confidential.markers import PIN, PREFIX, encode, find_markers
 from tests.confidential.test_outputs import list_formats
-from tests.conformance.cli.test_repositories import needs_helm
+from tests.conformance.cli.test_pull_requests import commit, git
+from tests.conformance.cli.test_repositories import needs_helm, write
 
 TEMPLATE = """\
 apiVersion: apps/v1
@@ -91,12 +95,50 @@ def test_a_run_keeps_only_the_value_that_its_violation_depends_on():
 
 
 def test_equal_values_stay_equal_and_different_ones_different():
-    labels = {"a": "hunter", "b": "hunter", "c": "hunter22", "d": "Hunter", "e": "ab", "f": "a,b", "g": encode("hunter")}
-    value = {"metadata": {"name": "shop-cab", "labels": labels}}
-    values = SetValues(read_assignments([r"a=hunter,b={hunter22,ab},c=a\,b,d=shop"], []), [value])
+    labels = {"a": "hunter", "b": "hunter", "c": "hunter22", "d": "Hunter", "e": "qz", "f": "a,b", "g": encode("hunter")}
+    value = {"metadata": {"name": "shop-cqz", "labels": labels}}
+    values = SetValues(read_assignments([r"a=hunter,b={hunter22,qz},c=a\,b,d=shop"], []), [value])
     metadata = values.replace(value, ())["metadata"]
-    assert metadata["name"] == "shop-cab"
+    assert metadata["name"] == "shop-cqz"
     assert [*metadata["labels"].values()] == [f"hidden-{number}-0" for number in (1, 1, 2, 3, 4, 5, 6)]
+
+
+def find_in_label(value, paths=()):
+    return SetValues(read_assignments([f"a={value}"], []), [{"metadata": {"labels": {"a": value}}}], paths)
+
+
+@pytest.mark.parametrize("word", ["node", "ready", "budget", "kubernetes", "deploy", "rolling"])
+def test_a_common_word_spoils_no_sentence_id_or_patch(word):
+    text = f"Deployment has no ready pod on node-1, cause:{Reason.STRICT_BUDGET}, topology.kubernetes.io/zone, RollingUpdate"
+    assert find_in_label(word).hide(text) == text
+
+
+def test_a_part_of_a_path_is_shown():
+    assert find_in_label("eu7").hide("values-eu7.yaml") == "values-<hidden 1>.yaml"
+    assert find_in_label("eu7", ["values-eu7.yaml"]).hide("values-eu7.yaml") == "values-eu7.yaml"
+
+
+@pytest.mark.parametrize(("values", "is_tested"), [(f"pool: {PREFIX}", False), ("replicas: 2", True)])
+def test_a_fix_with_a_placeholder_is_not_called_tested(values, is_tested):
+    details = ManifestsDetails(suggestions=[Suggestion("", patch=f"app: {PREFIX}", values=values, is_tested=True)])
+    result = find_in_label(PREFIX).conceal(Result("web", "manifests", Verdict.VIOLATED, details=details))
+    assert result.details.suggestions[0].is_tested == is_tested
+
+
+@needs_helm
+@pytest.mark.long
+def test_a_pull_request_is_judged_and_repaired_with_hidden_values():
+    template = TEMPLATE.rpartition("---")[0].replace("replicas: 2", "replicas: {{ .Values.replicas }}")
+    settings = f"name=storefront,strategy=RollingUpdate,label={PREFIX}l,pool=zone-1,tag={PREFIX}7,note=n,pin=1"
+    configuration = f'[[manifests]]\nfiles = ["web"]\nevents = ["drain"]\nset = ["{settings}"]\n'
+    git("init")
+    commit({"web/templates/web.yaml": template, "web/values.yaml": "replicas: 2\n", "kubeproof.toml": configuration})
+    write({"web/values.yaml": "replicas: 1\n"})
+    done = run(["verify", "--base", "HEAD", "--diff", "out/fix.diff", "--jobs", "1"])
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert not find_markers(done.stdout + Path("out/fix.diff").read_text())
+    git("apply", "out/fix.diff")
+    assert run(["verify", "--base", "HEAD", "--jobs", "1"]).returncode == 0
 
 
 def test_the_values_of_a_table_are_hidden():
