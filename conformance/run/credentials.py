@@ -35,7 +35,7 @@ _FORMS = (
     rf"""{NAME_END}(?:=|(?:\\*+["'])?: ?)\\*+["']((?>(?:[^"'\\]|\\++[^"'])+))""",
     rf"""{NAME_END}=([^\s"'\\&]++)""",
     # A connection string of ODBC or ADO.NET. The variable PWD of a shell has a path.
-    rf"""\b(?i:pwd) ?= ?(?!/)(\{{(?:[^}}]|\}}\}})*+\}}|{_QUOTED}|[^\s"'\\;]++)""",
+    rf"""\b(?i:pwd) ?= ?(?!/)(\{{(?:[^}}]|\}}\}}){{0,200}}+\}}|{_QUOTED}|[^\s"'\\;]++)""",
     # A flag and its value in a command line, or in a list of arguments.
     rf"""{_FLAG}[ \t]++(?!-|{_PROSE})({_QUOTED}|[^\s"'\\]++)""",
     rf"""{_FLAG}\\*+["'],? ?(?!\\*+["']-)({_QUOTED})""",
