@@ -101,8 +101,13 @@ class _Copy:
         self.file.seek(0, os.SEEK_END)
         try:
             while self.size < size and (block := next(self._blocks, None)) is not None:
-                self.size += self.file.write(block)
+                before = self.content.size
                 self.content.add(block)
+                self.size += len(block)
+                if self.content.size > before:
+                    self.file.write(block)
+                else:  # Padding becomes a hole in the file, or else a tiny archive could fill the disk.
+                    self.file.seek(self.file.truncate(self.size))
                 if self.size > MAX_BYTES:
                     raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
         except TooLarge:
