@@ -165,6 +165,7 @@ class Campaign(ABC):
         self.handover_warnings: dict[str, None] = {}
         """What the tests with several replicas or a refused event have noted, and the runs without faults have not."""
         self.used_stubs: set[Demand] = set()
+        self.images: set[str] = set()
         self.resumed = self.runs = 0
         self.processor_s = 0.0
         self._served_webhooks: set[Webhook] = set()
@@ -576,6 +577,7 @@ class Campaign(ABC):
             for gap in outcome.record.gaps:
                 self.gaps.setdefault((gap.kind, gap.properties), gap)
             self.used_stubs.update(map(demand_stub, outcome.record.dialled_stubs))
+            self.images |= outcome.record.images
             self._served_webhooks |= outcome.record.served_webhooks
             self._unserved_webhooks |= outcome.record.unserved_webhooks
             self.processor_s += outcome.record.processor_s

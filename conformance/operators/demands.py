@@ -6,13 +6,15 @@ campaign only says which it has used.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
+from kubeproof.impl.node.images import name_of
 
 if TYPE_CHECKING:
     from kubeproof.conformance.operators.harness.inputs import Fault
@@ -58,18 +60,32 @@ def list_used_options(faults: Sequence[Fault]) -> Iterator[Demand]:
         yield UPGRADE
 
 
+def collect_images(objects: Iterable[Object | None]) -> frozenset[str]:
+    """Return the images of the pods among some objects."""
+    pods = [value for value in objects if value and value["kind"] == "Pod"]
+    containers = [each for pod in pods for key in ("initContainers", "containers") for each in items(pod, "spec", key)]
+    return frozenset(str(at(container, "image")) for container in containers)
+
+
+def account_for_images(plan: Plan, written: Collection[str], options: Options) -> Account:
+    """Return the demands of a plan's `images`, and those that match an image of its setup or of a pod that a test has written."""
+    images = collect_images(manifest.value for manifest in plan.setup).union(written)
+    account = Account()
+    for rule in plan.images:
+        # A pod may appear only after a fault. So a selection of tests need not use a pattern, unless that looks misspelt.
+        if suggest_similar(name_of(rule.pattern), map(name_of, images)) or not (options.only or options.replay):
+            problem = f"`images` in the plan has the pattern {rule.pattern}, but no pod has had such an image"
+            account.demands.append(Demand(DemandKind.VALUE, f"images: {rule.pattern}", problem))
+            if rule.pattern == "*" or any(map(rule.matches, images)):
+                account.used.add(account.demands[-1])
+    return account
+
+
 def account_for_plan(plan: Plan, samples: Sequence[Record]) -> Account:
-    """Return the demands of a plan's keys, and those that its runs without faults have used."""
+    """Return the demands of a plan's other keys, and those that its runs without faults have used."""
     objects = [manifest.value for manifest in plan.setup]
     objects += [write.new for record in samples for write in record.writes if write.new]
     account = Account(demands=[*plan.unused])
-    pods = [value for value in objects if value["kind"] == "Pod"]
-    images = {at(each, "image") for pod in pods for key in ("initContainers", "containers") for each in items(pod, "spec", key)}
-    for rule in plan.images:
-        problem = f"`images` in the plan has the pattern {rule.pattern}, but no pod has had such an image"
-        account.demands.append(Demand(DemandKind.VALUE, f"images: {rule.pattern}", problem))
-        if rule.pattern == "*" or any(rule.matches(image) for image in images if isinstance(image, str)):
-            account.used.add(account.demands[-1])
     kinds = {value["kind"] for value in objects}
     defined = {at(value, "spec", "names", "kind") for value in objects if value["kind"] == "CustomResourceDefinition"}
     # An invariant about a built-in kind may be a guard against objects that the operator must not create. So may a count.

@@ -20,7 +20,7 @@ from pathlib import Path
 from msgspec import UNSET
 
 from kubeproof.conformance.operators.campaign import RETRY_S, Campaign
-from kubeproof.conformance.operators.demands import account_for_plan, list_used_options
+from kubeproof.conformance.operators.demands import account_for_images, account_for_plan, list_used_options
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.evidence import list_active_steps
 from kubeproof.conformance.operators.gaps import is_repetition, list_gaps
@@ -112,6 +112,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     groups.sort(key=lambda group: group.verdict is not Verdict.VIOLATED)
     violated = [group for group in groups if group.verdict is Verdict.VIOLATED]
     account.extend(campaign.make_account())
+    account.extend(account_for_images(campaign.plan, campaign.images, campaign.options))
     account.extend(account_for_plan(campaign.plan, campaign.samples))
     entries = campaign.ledger.list_with_status(*DECIDED)
     account.used.update(campaign.used_stubs, *(list_used_options(entry.case.faults) for entry in entries))

@@ -15,6 +15,7 @@ import asyncio
 from collections.abc import Callable
 from typing import NamedTuple
 
+from kubeproof.conformance.operators.demands import collect_images
 from kubeproof.conformance.operators.harness.cluster import Cluster
 from kubeproof.conformance.operators.harness.deployment import Deployment
 from kubeproof.conformance.operators.harness.election import Election
@@ -231,6 +232,7 @@ class Execution:
             handler_runs=tuple(self._log.handler_runs),
             unanswered_hosts=self._launcher.unanswered_hosts,
             dialled_stubs=self._launcher.dialled_stubs,
+            images=collect_images(write.new for write in writes),
             steps_without_effect=tuple(self._without_effect),
             started_at=self._started_at,
             journal=self._cluster.journal,

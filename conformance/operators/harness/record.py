@@ -422,6 +422,8 @@ class Record(NamedTuple):
     unanswered_hosts: Mapping[str, str] = {}
     """The hosts that the operator has looked up, and that no stub serves, each with the ports of its Service if it has one."""
     dialled_stubs: frozenset[Stub] = frozenset()
+    images: frozenset[str] = frozenset()
+    """The images of the pods that were written."""
     steps_without_effect: tuple[int, ...] = ()
     """The steps that the API server has accepted without a change."""
     started_at: float = 0.0

@@ -5,6 +5,9 @@ import sys
 
 import pytest
 
+from kubeproof.conformance.operators.demands import account_for_images
+from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.plan import parse_plan
 from tests.attacks.inputs import run_once_without_faults
 from tests.commands import run
 from tests.conformance.operators.harness import widgets
@@ -27,6 +30,16 @@ def test_a_stub_that_nothing_dials_is_named_without_its_command(folder):
     assert done.returncode == 2
     assert "the operator has never connected to --stub db:5432" in done.stdout
     assert "hunter2" not in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("pattern", "replay", "is_unmet"),
+    [("web", None, False), ("migrate", None, True), ("migrate", "no fault", False), ("wbe", "no fault", True)],
+)
+def test_a_selection_of_tests_need_not_use_each_image(pattern, replay, is_unmet):
+    plan = parse_plan({"images": [f"{pattern}=fails"], "steps": [{"wait": 1}]}, "plan")
+    account = account_for_images(plan, ["shop/web:1"], Options(replay=replay))
+    assert bool({*account.demands} - account.used) == is_unmet
 
 
 def test_the_command_line_may_select_among_the_tests_of_an_entry(folder):
