@@ -20,6 +20,7 @@ RETURNED = "Reconciler error"
 TERMINAL = "terminal error: "
 ERROR_LEVEL = re.compile(r'E\d{4} |(\S+\s+){0,2}(ERROR|error|ERR)\s|.*\blevel"?[=:] ?"?(?i:error)\b')
 WARNING_LEVEL = re.compile(r'(\S+\s+){0,2}WARN\s|.*\blevel"?[=:] ?"?(?i:warn)\b')
+FAILURE_WORD = re.compile(r"\b(?i:fail|err)|Fail|Err")
 
 JAVA_FAILURE = re.compile(
     r"(rror during event processing|Exhausted retries for scope) ExecutionScope\{ resource id: "
@@ -94,7 +95,7 @@ class ErrorReader:
                 self.note_reconcile([result["name"]], blank.step)
             return
         text = ": ".join(filter(None, (message, fields.get("error") if line.startswith("{") else "")))
-        is_error = ERROR_LEVEL.match(line) or (WARNING_LEVEL.match(line) and re.search("(?i)fail|err", text))
+        is_error = ERROR_LEVEL.match(line) or (WARNING_LEVEL.match(line) and FAILURE_WORD.search(text))
         if reference := RUST_FAILURE.search(line):
             text = line[reference.start() :].partition('"')[0]
         elif not (is_error and (reference := RUST_SPAN.search(line))):

@@ -115,7 +115,7 @@ def test_kube_rs_fails_until_it_shows_a_success(line):
     assert not judge(line, later=(write("a", "garbage-collector")._replace(new=None),))
 
 
-@pytest.mark.parametrize("level_and_text", ["INFO {}: op: no error", "WARN {}: op: the field is deprecated"])
+@pytest.mark.parametrize("level_and_text", ["INFO {}: op: no error", "WARN {}: op: the preferred zone is deprecated"])
 def test_other_lines_of_a_reconcile_in_kube_rs_are_no_errors(level_and_text):
     assert not read("2026-01-01T00:00:00Z  " + level_and_text.format(RUST_SPAN))
 
