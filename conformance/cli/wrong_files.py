@@ -21,6 +21,7 @@ import click
 
 from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.ndjson import read_chunks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_log_sections
@@ -172,6 +173,8 @@ def find_misfits(context: click.Context, is_wanted: Callable[[str], bool], surpl
             continue
         if context.params.get("spec") and kind in (STEPS, CUSTOM_LOG, *WORDS_OF_LOGS):
             continue
+        if reader == "operator" and kind in (CONTROLLER_PLAN, SCHEDULER_PLAN) and context.params.get("command"):
+            continue  # The user's own program may replace a component.
         if reader == "failover" and kind is TRACE and os.path.isdir(path) and not _has_mostly_logs(path):
             continue  # A repository may have a file that looks like a log.
         if reader in kind.readers_with_others and len(inputs) > 1:
@@ -295,7 +298,8 @@ def _recognise_document(text: str) -> Kind | None:
     if "apiVersion" in keys:
         return _recognise_objects(text)
     if "replaces" in keys:
-        return SCHEDULER_PLAN if re.search(r"replaces\W{1,20}kube-scheduler", text) else CONTROLLER_PLAN
+        first = re.search(r"replaces\W{1,20}([\w-]*)", text)
+        return SCHEDULER_PLAN if first and suggest_similar(first[1], ["kube-scheduler"]) else CONTROLLER_PLAN
     if "steps" in keys:
         return PLAN
     if "system" in keys:

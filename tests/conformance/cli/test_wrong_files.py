@@ -59,6 +59,15 @@ def test_each_command_names_the_reader_of_each_other_file(command):
             assert f"`kubeproof {reader} {file}" in run(COMMANDS[command].replace("FILE", file))
 
 
+@pytest.mark.parametrize("command", ["operator", "conform scheduler"])
+def test_a_misspelt_component_is_no_reason_for_another_command(command, tmp_path):
+    plan = tmp_path / "plan.yaml"
+    plan.write_text("replaces: [kube-sheduler]\nsteps: [{wait: 1}]")
+    said = run(f"{command} {shlex.quote(str(plan))} -- true")
+    assert "did you mean kube-scheduler" in said
+    assert "looks like" not in said
+
+
 def test_a_file_for_an_option_is_not_said_to_be_unreadable():
     model = shlex.quote(str(ROOT / "docs/examples/lock.py"))
     assert "which `kubeproof explore` reads only after --model" in run(f"explore {model}")
