@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.generated import excusing, shrinking, trial
 from kubeproof.conformance.conform.store import concurrency, leases, progress
 from kubeproof.conformance.conform.whole import replay
 from kubeproof.conformance.operators.limits import HarnessLimit
-from kubeproof.conformance.record.etcd import load, members
+from kubeproof.conformance.record.etcd import load
 from kubeproof.conformance.record.kubernetes import retries
 from kubeproof.conformance.run import fault_commands
 
@@ -88,7 +88,7 @@ OF_STORES = (
     HarnessLimit(f"{progress.BLOCK_S:g} s at the median", "Progress notifications are too slow for Kubernetes."),
     HarnessLimit(f"{fault_commands.RECOVERY_FACTOR} times `--timeout`", "A member has not recovered from a fault."),
     HarnessLimit(f"{load.CATCH_UP_S:g} s after a fault", "A watch that lacks events has fallen silent."),
-    HarnessLimit(f"{members.STALL_S:g} s", "A slow response shows that a fault has taken effect."),
+    HarnessLimit(f"{fault_commands.STALL_S:g} s", "A slow response shows that a fault has taken effect."),
     HarnessLimit(f"{leases.TOLERANCE_S:g} s before its time", "A lease has expired too early."),
     HarnessLimit(
         f"{concurrency.FURTHER_ROUNDS} further histories", "A kind of request that has never succeeded is not tried again."

@@ -14,12 +14,21 @@ from contextlib import ExitStack, contextmanager, suppress
 
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 OPTION = "--custom-fault"
 RECOVERY_FACTOR = 4
 """A system gets so many times its `--timeout` to recover from a fault."""
+STALL_S = 0.75
+"""A response that takes this long is the symptom of a fault."""
+
+
+def demand_effect(name: str) -> Demand:
+    """Return the demand that the clients notice a fault. A command that has hit the wrong process was not survived."""
+    problem = f"the fault {name} changed nothing that a client could notice, so it has tested nothing"
+    return Demand(DemandKind.VALUE, f"fault {name}", problem, "let its command hit a process that is in use, for some seconds")
 
 
 def require_valid_commands(commands: Mapping[str, str]) -> None:

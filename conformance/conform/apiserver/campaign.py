@@ -64,6 +64,8 @@ class Record:
     versions: list[str] = field(default_factory=list)
     resources: Sequence[str] = ()
     faults: list[str] = field(default_factory=list)
+    noticed: set[str] = field(default_factory=set)
+    """The commands of `--custom-fault` whose effect a client has seen."""
     races: int = 0
     held_calls: int = 0
     compacted: list[CompactedDeletion] = field(default_factory=list)
@@ -194,8 +196,11 @@ class _Campaign(NamedTuple):
                 bed.finish_phase(f"after the fault {name}")
         for name, command in plan.commands.items():
             announce(name)
+            started = bed.journal.read_clock()
             running = faults.run_command(bed, name, command)
             faults.inject(bed, record.survey, namespace, running, f"the command of {name} runs", "", plan.seconds)
+            if any(entry.ended >= started and entry.shows_fault for entry in bed.journal.entries.copy()):
+                record.noticed.add(name)
             record.faults.append(name)
             bed.finish_phase(f"after the fault {name}")
 

@@ -15,11 +15,13 @@ from threading import Lock
 
 import msgspec
 
+from kubeproof.conformance.run.fault_commands import STALL_S
 from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import Required, StoreTraffic
 from kubeproof.conformance.systems.kubernetes.logs.readers.runs import SYSTEM, TEST_SOURCE
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import Object
 
 REQUEST = "audit"
@@ -51,6 +53,14 @@ class Entry:
     @property
     def has_succeeded(self) -> bool:
         return self.action == REQUEST and 200 <= self.args["responseStatus"]["code"] < 300
+
+    @property
+    def shows_fault(self) -> bool:
+        """Whether a request has stalled, or a request or a watch has failed for a reason that lies with the server."""
+        is_answered = self.action == REQUEST and self.ended > self.started
+        code = at(self.args, "responseStatus" if is_answered else "object", "code")
+        has_failed = isinstance(code, int) and (code >= 500 or code == 429)
+        return has_failed or (is_answered and self.ended - self.started >= STALL_S)
 
     def require(self, form: str, version: int = 0) -> None:
         """Mark this as the end of a request that had to succeed, before the Run is written."""

@@ -19,8 +19,9 @@ from kubeproof.conformance.conform.apiserver.resources import BUILT_IN, CUSTOM
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, shrink
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key
-from kubeproof.conformance.run.decision import Decision, decide
+from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
+from kubeproof.conformance.run.fault_commands import demand_effect
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.output_kinds import RUN
@@ -46,6 +47,7 @@ def check_api_servers(
     allowed = HAZARDS.keys() - forbidden
     account = assessment.make_account(forbidden)
     account.extend(account_for_forbidden(forbidden, record, account.checked))
+    account.extend(Account(demands=[*map(demand_effect, plan.commands)], used={*map(demand_effect, record.noticed)}))
     decision = decide(account)
     rows = assessment.list_rows(decision)
     if out is None and runs and decision.verdict is not Verdict.HOLDS:

@@ -22,7 +22,7 @@ from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object, take_step
 from kubeproof.conformance.operators.harness.inputs import Step, Verb
 from kubeproof.conformance.run.details.cluster import MeasuredOutage
-from kubeproof.conformance.run.fault_commands import run_fault_command
+from kubeproof.conformance.run.fault_commands import STALL_S, run_fault_command
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_healthy, labels, node_of
 from kubeproof.conformance.systems.kubernetes.whole.reference import collect_ports
 from kubeproof.impl.client.requests import get
@@ -86,6 +86,8 @@ class Canary:
 
     def __init__(self, sandbox: Sandbox, failover: Failover, present: Collection[str]) -> None:
         self.has_exited = False
+        self.has_noticed = False
+        """Whether a patch has failed, a watch has ended, or a part was slower than it is afterwards."""
         self._sandbox = sandbox
         self._failover = failover
         self._limit_s = RECOVERY_PATIENCES * sandbox.bed.patience_s
@@ -106,6 +108,7 @@ class Canary:
     def measure(self, plan: str) -> MeasuredOutage:
         """Run the command, and wait for the recovery. Raises InvalidInput if the command fails."""
         failover = self._failover
+        closings = self._sandbox.bed.watches.closings
         with run_fault_command(failover.name, failover.command, self._limit_s, "--failover") as shell:
             while shell.poll() is None:
                 self._run_round(shell)
@@ -115,7 +118,15 @@ class Canary:
         if lost is None:
             stuck = API
         seconds = {part: round(wait_s, 1) for part, wait_s in self._waits_s.items()}
+        has_failed = self.has_noticed or bool(stuck) or self._sandbox.bed.watches.closings > closings
+        self.has_noticed = has_failed or self._is_faster_now(shell)
         return MeasuredOutage(failover.name, plan, failover.step + 1, failover.is_during, seconds, stuck, lost)
+
+    def _is_faster_now(self, shell: subprocess.Popen[bytes]) -> bool:
+        """Compare the waits so far with those of another round, since a healthy controller may wait, too."""
+        earlier_s, self._waits_s = self._waits_s, {}
+        self._run_round(shell)
+        return any(earlier_s[part] >= wait_s + STALL_S for part, wait_s in self._waits_s.items())
 
     def _count_lost_writes(self) -> int | None:
         """Return how many acknowledged patches the workloads lack, or None if one cannot be read."""
@@ -163,6 +174,7 @@ class Canary:
         mark = f"kubeproof.io/write-{len(self._acknowledged)}"
         taken = take_step(self._sandbox, workload.make_step("patch", size, annotations={mark: "sent"}), 0)
         if taken is None or taken.rejection:
+            self.has_noticed = True
             return False
         self._acknowledged[mark] = workload.kind
         return True

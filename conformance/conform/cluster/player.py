@@ -30,6 +30,7 @@ from kubeproof.conformance.record.kubernetes.retries import UNAVAILABLE
 from kubeproof.conformance.run.acceptance import make_key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.cluster import MeasuredOutage
+from kubeproof.conformance.run.fault_commands import demand_effect
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -276,6 +277,8 @@ class _Player:
                     self._await_recovery(measuring)
                     raise
             self._await_recovery(measuring)
+        if canary.has_noticed:
+            self.account.used.add(demand_effect(failover.name))
         # The check allows for a fault from its start on, but a paused leader does its damage after the end.
         if time.monotonic() - started > BACKOFF_S / 2:
             sandbox.record("fault", command=failover.name)

@@ -37,6 +37,7 @@ from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
+from kubeproof.conformance.run.fault_commands import demand_effect
 from kubeproof.conformance.run.features import Feature, Support
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -222,7 +223,7 @@ def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
 
 
 def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> Account:
-    """Return the plans, the families and the scheduler that the user has named. Unlike defaults, they may not be absent."""
+    """Return the plans, families, failovers and the scheduler that the user has named. Unlike defaults, none may be absent."""
     finished = [run.case for run in campaign.played if not run.lack]
     account = Account(used={Demand(DemandKind.FILE, case.name) for case in finished})
     account.used.update(demand_family(case.generated.family) for case in finished if case.generated)
@@ -231,6 +232,7 @@ def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> 
             problem = f"the plan {case.name} has not run to its end, since it needs {campaign.skipped.get(case.name)}"
             account.demands.append(Demand(DemandKind.FILE, case.name, problem, "provide that, or omit the plan"))
     account.demands += map(demand_family, agenda.families)
+    account.demands += map(demand_effect, agenda.failovers)
     if target.scheduler != DEFAULT_SCHEDULER:
         problem = f"no scheduler has bound the pods of --scheduler-name {target.scheduler}"
         account.demands.append(Demand(DemandKind.VALUE, "--scheduler-name", problem))

@@ -43,6 +43,8 @@ class Watches:
         """The pods of others that were bound to the nodes of this run, each with its namespace."""
         self.has_removed_namespace = False
         """Whether the cluster has removed a namespace of the test."""
+        self.closings = 0
+        """How often a watch has ended."""
         self._pattern = re.compile(rf"{self.prefix}-\d+")
         self._numbers = count(1)
         self._queues: dict[str, SimpleQueue[Event]] = {}
@@ -103,6 +105,7 @@ class Watches:
             self.polled.discard(kind)
         elif line == "CLOSE":
             self.polled.add(kind)
+            self.closings += 1
         elif line == "LIST":
             for queue in self._queues.copy().values():
                 queue.put(Event(kind, RELIST, {}, format_now()))

@@ -23,10 +23,10 @@ from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.load import Load, Recovery
 from kubeproof.conformance.record.etcd.log import Entry
-from kubeproof.conformance.record.etcd.members import STALL_S, SYMPTOMS, Symptom
+from kubeproof.conformance.record.etcd.members import SYMPTOMS, Symptom
 from kubeproof.conformance.record.etcd.moments import Aim
 from kubeproof.conformance.record.etcd.snapshots import Snapshots
-from kubeproof.conformance.run.fault_commands import run_fault_command
+from kubeproof.conformance.run.fault_commands import STALL_S, demand_effect, run_fault_command
 from kubeproof.conformance.run.names import join_names
 
 CALM_S = 1.0
@@ -56,7 +56,7 @@ class Injected(NamedTuple):
         """Say whether the fault has taken effect, and how."""
         if self.effects:
             return f"the fault {self.name} took effect: {'; '.join(self.effects)}"
-        return f"the fault {self.name} changed nothing that a client could notice, so it has tested nothing"
+        return demand_effect(self.name).problem
 
 
 def list_faults(commands: Mapping[str, str], rounds: int) -> list[Fault]:

@@ -14,10 +14,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.record.etcd.client import JSON, Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
+from kubeproof.conformance.run.fault_commands import STALL_S
 from kubeproof.conformance.systems.etcd.recording import classify_outcome
 
-STALL_S = 0.75
-"""A response that takes this long is the symptom of a fault."""
 UNANSWERED = "requests failed"
 STALLED = "requests stalled"
 WATCH_BROKEN = "watches broke"

@@ -15,6 +15,7 @@ TESTS = Path(__file__).parents[2] / "conformance/conform"
 WAITS = NoDemand("It says how long each test waits or works.")
 CREDENTIAL = NoDemand("It only gives access to the server, and one that is wrong ends the command before any check.")
 EXCUSES = NoDemand("It only excuses what it names, so a name that applies to nothing excuses nothing.")
+PAUSE_ONCE = "'once=mkdir done && kill -STOP {pid} && sleep 3 && kill -CONT {pid}'"
 SHARED = {"--accepted": SameAs("conform store --accepted"), "--update-accepted": NoDemand("It writes the file of --accepted.")}
 
 
@@ -75,7 +76,11 @@ COMPONENT = {
         manager(0, "replicaset --only '^upgrade 1$' --upgrade-from kube-controller-manager"),
         manager(3, "replicaset --upgrade-from ./odl", "./odl"),
     ),
-    "--replay": SameAs("operator --replay"),
+    "--replay": with_manager(
+        manager(0, GENERATE.replace("1", "2"), "2 plans"),
+        manager(0, "--generate 2 --family replica-set --replay 'plan 2 (replica-set)'", "1 plan"),
+        manager(3, "--generate 2 --family replica-set --replay 'plan 2 (job)'", "with these families"),
+    ),
     "--pairs": SameAs("operator --pairs"),
     "--faults": SameAs("operator --pairs"),
     "--release": SameAs("operator --release"),
@@ -90,12 +95,14 @@ SCHEDULER = {  # One function defines both commands.
 
 
 def serve_cluster(folder, servers):
-    servers.enter_context(served(folder))
+    return {"pid": str(servers.enter_context(served(folder)).process.pid)}
 
 
 def cluster(code, options, says=""):
     files = {
         "scaling.yaml": clusters.SCALING,
+        "older.yaml": clusters.SCALING + 'release: "1.34"',
+        "newer.yaml": clusters.SCALING + 'release: "1.35"',
         "wrong.yaml": clusters.SCALING + 'invariants:\n  none: objects("pods").size() == 0',
     }
     line = f"conform cluster --kubeconfig kubeconfig --no-shrink {options}"
@@ -128,12 +135,12 @@ CLUSTER = {
     "--seed": slow(SCALES, cluster(3, "scaling.yaml --seed 1", "--seed"), refuse_cluster("job --seed 1", "--seed")),
     "--failover": slow(
         SCALES,
-        cluster(2, "scaling.yaml --failover restart=false", "restart"),
+        cluster(2, "--failover idle=true --rounds 1", "the fault idle changed nothing"),
         refuse_cluster("--failover restart=", "NAME=COMMAND"),
     ),
     "--rounds": slow(
-        cluster(0, "--failover 'once=mkdir done' --rounds 1"),
-        cluster(2, "--failover 'once=mkdir done' --rounds 2", "once"),
+        cluster(0, f"--failover {PAUSE_ONCE} --rounds 1"),
+        cluster(2, f"--failover {PAUSE_ONCE} --rounds 2", "once"),
         refuse_cluster("--rounds 3", "--rounds"),
     ),
     "--cluster-nodes": slow(
@@ -158,6 +165,7 @@ CLUSTER = {
 def serve_api(folder, servers):
     server = servers.enter_context(served(folder, "--api-only"))
     servers.enter_context(front.run_front(server, front.Bug("dryRun=All"), folder / "front"))
+    return {"pid": str(server.process.pid)}
 
 
 def context(code, options="", says=""):
@@ -200,11 +208,13 @@ APISERVER = {
         context(3, "--object secret.yaml", "secret.yaml"),
     ),
     "--custom-fault": slow(
-        SERVES, context(3, "--custom-fault restart=false", "restart"), refuse("apiserver --custom-fault restart=", "NAME=COMMAND")
+        SERVES,
+        context(2, "--custom-fault idle=true", "the fault idle changed nothing"),
+        refuse("apiserver --custom-fault restart=", "NAME=COMMAND"),
     ),
     "--rounds": slow(
-        context(0, "--custom-fault 'once=mkdir done'"),
-        context(3, "--custom-fault 'once=mkdir done' --rounds 2", "once"),
+        context(0, f"--custom-fault {PAUSE_ONCE}"),
+        context(3, f"--custom-fault {PAUSE_ONCE} --rounds 2", "once"),
         "Each round has a phase of concurrent clients, also without a fault.",
     ),
     "--forbid": slow(
@@ -301,6 +311,7 @@ ELECTOR = {
 }
 
 ROWS = {
+    "plan release": slow(SCALES, cluster(0, "newer.yaml", "Kubernetes 1.35"), cluster(3, "newer.yaml older.yaml", "`release`")),
     **name_rows("controller-manager", COMPONENT),
     **name_rows("scheduler", SCHEDULER),
     **name_rows("cluster", CLUSTER),

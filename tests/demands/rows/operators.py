@@ -129,7 +129,6 @@ ROWS = {
     "operator --accept": NoDemand("It edits the plan's `accept`."),
     "plan accept": NoDemand("It only excuses an effect. A misspelt id excuses nothing, and a complete run names it."),
     "plan hazards": NoDemand("It only excuses a violation under `conform`. A misspelt name excuses nothing."),
-    "plan release": SameAs("operator --release"),
     "plan invariants": slow(
         HOLDS,
         operator(1, invariants={"small": 'objects("widgets").all(w, w.spec.size < 2)'}),
@@ -160,9 +159,7 @@ ROWS = {
     "plan replaces": slow(
         operator(0, **WITH_POD),
         operator(1, replaces=["kube-scheduler"], steps=[CREATE, {"create": POD}]),
-        operator(3, says="job-controler", replaces=["job-controler"])._replace(
-            command="conform controller-manager plan.yaml -- true"
-        ),
+        operator(3, says="did you mean kube-scheduler", replaces=["kube-sheduler"]),
     ),
     "plan steps": slow(
         operator(0, invariants=count("widgets", 1)),

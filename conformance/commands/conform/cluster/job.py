@@ -56,7 +56,10 @@ def make_jobs(
         shrinks=not options.no_shrink,
         is_default=is_default,
     )
-    release = check_release(options.release)
+    of_plans = {case.plan.release for case in cases if case.plan.release}
+    if len(of_plans) > 1 and not options.release:
+        raise InvalidInput("PLAN", None, "expected plans with the same `release`, since they share a cluster, or --release")
+    release = check_release(options.release) or min(of_plans, default=None)
     out = Path(options.out) if options.out else None
     create_out_folder(out)
 
