@@ -158,7 +158,7 @@ test-electors: .venv/electors  ## test the elector of the official Python client
 check: setup  ## format, lint, types
 	$(RUN) ruff format --check .
 	$(RUN) ruff check .
-	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -p benchmarks -p tools
+	$(RUN) mypy -p kubeproof.models -p kubeproof.impl -p kubeproof.conformance -m kubeproof.testing -p benchmarks -p tools
 
 docs: setup  ## generate the reference pages of the manual
 	$(RUN) tools.manual

@@ -5,7 +5,7 @@ Each command with a verdict, such as `check`, `failover` or `verify`, has a func
 `operator_model` makes a model of an operator, which `explore` takes; `Model`, `Step`, `Event`, `Message` and `Property` make a
 model of any other system. Bad input raises `InvalidInput`.
 
-docs/generated/python.md lists all that is public. Modules that have moved keep their old names through conformance/compatibility.
+docs/generated/python.md lists all that is public.
 """
 
 from __future__ import annotations
@@ -13,8 +13,6 @@ from __future__ import annotations
 import time
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
-
-from kubeproof.conformance.compatibility.imports import install_finder
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import (
@@ -160,6 +158,3 @@ def __getattr__(name: str) -> Any:
     if name in _DEFINED_IN:
         return getattr(import_module(f"{__name__}.{_DEFINED_IN[name]}"), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-
-
-install_finder()

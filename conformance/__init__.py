@@ -8,7 +8,6 @@ package imports both, and also checks real components, recorded traces, and user
 - `systems` has everything that is specific to Raft, etcd or Kubernetes, and `catalogue` lists it for the commands.
 - `nodes` and `recorders` connect third-party Raft libraries.
 - `explore`, `refinement`, `proofs` and `histories` are engines that know no system. `run` and `workers` are the basics.
-- `compatibility` keeps the former names of modules, commands and options working.
 
 docs/generated/packages.md follows each command through these packages.
 """

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, fields
-from functools import wraps
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from kubeproof.impl.release import RELEASED_BUGS
 
@@ -35,19 +33,3 @@ def bugs_of(switches: type) -> dict[str, Bug]:
 def switch_on_released(switches: type[Made]) -> Made:
     """Return such a dataclass with the bugs that Kubernetes has."""
     return switches(**dict.fromkeys(RELEASED_BUGS.intersection(bugs_of(switches)), True))
-
-
-def formerly(**names: str) -> Callable[[type[Made]], type[Made]]:
-    """Accept arguments of a class also under their names at commit 11ef37f: `formerly(faults="bugs")`."""
-
-    def decorate(made: type[Made]) -> type[Made]:
-        init: Any = made.__init__
-
-        @wraps(init)
-        def renaming(self: Made, *arguments: Any, **given: Any) -> None:
-            init(self, *arguments, **{names.get(name, name): value for name, value in given.items()})
-
-        setattr(made, "__init__", renaming)  # noqa: B010
-        return made
-
-    return decorate

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.compatibility.imports import moved_to
 from kubeproof.conformance.run.details.kinds import KINDS
 
 ROOT = Path(__file__).parent.parent
@@ -21,7 +20,7 @@ PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.sy
 CODE = re.compile(r'"(conformance(?:\.\w+)+(?::\w+)?)"')
 MODELS_MAY_IMPORT = {"z3"}
 
-ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation", "compatibility"}
+ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
 ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "manifests", "interactive", "commands", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
 
@@ -77,7 +76,7 @@ def test_import_rule(package: str) -> None:
     ("package", "source", "names"),
     [
         ("impl", "import kubeproof.models.raft", ["kubeproof.models.raft"]),
-        ("impl", "from kubeproof.conformance import verdict", ["kubeproof.conformance"]),
+        ("impl", "from kubeproof.conformance import run", ["kubeproof.conformance"]),
         ("impl", "import msgspec", ["msgspec"]),
         ("impl", "from ..models import raft", ["..models"]),
         ("models", "from kubeproof.impl.raft import RawNode", ["kubeproof.impl.raft"]),
@@ -229,9 +228,8 @@ def circles(arrows: Mapping[str, set[str]]) -> list[str]:
 def test_folders_depend_on_each_other_one_way() -> None:
     files = sorted((ROOT / "conformance").rglob("*.py"))
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
-    del modules["kubeproof.conformance.compatibility.modules"]  # It only lists names, and imports none of them.
     folders = dependencies(modules.items())
-    assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run", "compatibility"}
+    assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
     assert not wrong_ways(folders)
     layers = re.findall(r"^\| (`[^|]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
     order = re.findall(r"\w+", " ".join(layers))
@@ -296,7 +294,7 @@ def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
                 assert not node.level, f"{module} has a relative import"
                 inside = [f"{node.module}.{alias.name}" for alias in node.names]
                 found[module] |= {name if name in modules else str(node.module) for name in inside}
-    return {module: {moved_to(name) or name for name in imported} & modules.keys() for module, imported in found.items()}
+    return {module: imported & modules.keys() for module, imported in found.items()}
 
 
 @cache
@@ -368,11 +366,10 @@ def test_the_folders_of_failover_have_an_order_and_the_simulation_shares_only_re
     assert list_forbidden_in_failover(folder, read_imports("conformance/failover")) == []
 
 
-@pytest.mark.parametrize("name", ["bounds.routing", "routing"])
-def test_an_indirect_import_of_the_bounds_is_found_also_by_an_old_name(name):
+def test_an_indirect_import_of_the_bounds_is_found():
     modules = {
         f"{FAILOVER}simulation.plane": f"from {FAILOVER}inputs import records",
-        f"{FAILOVER}inputs.records": f"from {FAILOVER}{name} import DIAL_S",
+        f"{FAILOVER}inputs.records": f"from {FAILOVER}bounds.routing import DIAL_S",
         f"{FAILOVER}bounds.routing": "",
     }
     assert list_forbidden_in_failover("simulation", imports_among(modules)) == ["bounds.routing"]

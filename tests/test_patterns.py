@@ -19,7 +19,7 @@ CASES = [
     (f"{K}.answers.controllers.steps:UID.findall", "", "{uid a/a"),
     (f"{K}.inputs.applications:OBJECT.search", b"", b"\n"),
     (f"{K}.inputs.helm_output:strip_helm_output", b"\nMANIFEST:x\n", b"NAME: a\nNAMESPACE: a\n"),
-    (f"{K}.logs.selectors:_TERM.findall", "", "(a"),
+    (f"{K}.logs.facts.selectors:_TERM.findall", "", "(a"),
     *((f"{K}.objects.confidential:conceal", " ", part) for part in ("a", " ", "\n", "eyJ", "://a:", "token\\", "env:")),
     ("impl.apiserver.json_paths:COMPARISON.fullmatch", "a", "="),
     ("impl.apiserver.registry.pod_environment:SUBSCRIPT.fullmatch", "", "a['"),

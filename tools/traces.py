@@ -99,7 +99,7 @@ def _command(arguments: Mapping[str, Any]) -> str:
     if "faults" in arguments:
         words.append(f"--faults {','.join(arguments['faults'])}")
     for name, value in arguments.get("options", {}).items():
-        words.append(f"--option {name}={as_typed(value)}")
+        words.append(f"--set {name}={as_typed(value)}")
     return " ".join(words)
 
 

@@ -2,7 +2,7 @@
 
 check.py detects the format of the input and runs its checker. The checkers themselves are in systems/, and catalogue.py lists
 their formats. grouping.py decides which named files are one input. skipped.py names the files of a folder that were not checked.
-vocabularies.py recognises stored traces of a specification that has changed since.
+vocabularies.py recognises stored traces of a specification that has changed since, and earlier/ has their vocabularies.
 """
 
 from kubeproof.conformance.check.check import check_file, check_merged

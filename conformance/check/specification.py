@@ -10,6 +10,7 @@ from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.check import earlier
 from kubeproof.conformance.check.check import Open, check_input, detect_format
 from kubeproof.conformance.check.translated import RealTraces, RecognisedInputs, open_real_traces, recognise_inputs, refuse_format
 from kubeproof.conformance.check.vocabularies import check_in_own_vocabulary
@@ -36,7 +37,7 @@ from kubeproof.conformance.validation.events import Event, Header, Log
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
 from kubeproof.conformance.validation.formats.ndjson import EVENT_FIELDS, HEADER_FIELDS, read_ndjson
 from kubeproof.conformance.validation.several import ALL
-from kubeproof.models import catalogue, earlier
+from kubeproof.models import catalogue
 from kubeproof.models.logic.specification import Mutant, Specification
 
 FORMAT = "specification"

@@ -1,7 +1,7 @@
 """The class of all commands, which gives them the same help, and the same treatment of repeated options and wrong files.
 
-The help has a command's own options first, then the common ones. An option has one spelling there. Its aliases, such as a
-former name, keep working for scripts. Only `kubeproof help --all COMMAND` lists them, and the options that few users need.
+The help has a command's own options first, then the common ones. Only `kubeproof help --all COMMAND` lists the options that
+few users need.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ import click
 
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
-from kubeproof.conformance.compatibility.spellings import FORMER_OPTIONS
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -35,33 +34,12 @@ WHOLE_HELP = object()
 
 
 class Option(click.Option):
-    """An option that may have `aliases`, or be itself an alias for what `stands_for` says. Commands share the common ones.
+    """An option that all commands share if it `is_common`. If its value is a file to write, `writes` has the kind of that."""
 
-    If its value is a file to write, `writes` has the kind of that file.
-    """
-
-    aliases: Sequence[str] = ()
-
-    def __init__(
-        self,
-        *declarations: Any,
-        stands_for: str = "",
-        is_common: bool = False,
-        writes: OutputKind | None = None,
-        **attributes: Any,
-    ) -> None:
+    def __init__(self, *declarations: Any, is_common: bool = False, writes: OutputKind | None = None, **attributes: Any) -> None:
         super().__init__(*declarations, **attributes)
-        self.hidden = self.hidden or bool(stands_for)
-        self.stands_for = stands_for
         self.is_common = is_common
         self.writes = writes
-
-    def add_to_parser(self, parser: Any, ctx: click.Context) -> None:
-        """Let only the parser know the aliases, so that help, messages and completion have one spelling."""
-        spellings = self.opts
-        self.opts = [*spellings, *self.aliases]
-        super().add_to_parser(parser, ctx)
-        self.opts = spellings
 
 
 class Command(click.Command):
@@ -73,9 +51,6 @@ class Command(click.Command):
     def __init__(self, *arguments: Any, manual: str, **attributes: Any) -> None:
         super().__init__(*arguments, **attributes)
         self.manual = manual
-        options = {option.opts[0]: option for option in self.params if isinstance(option, Option)}
-        for flag, former in FORMER_OPTIONS.get(str(self.name), {}).items():
-            options[flag].aliases = [former]
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments. If one is a file of another command, name that command."""
@@ -83,12 +58,9 @@ class Command(click.Command):
             self._check_repetitions(ctx, args)
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
         words = [*args]  # The parser consumes its list.
-        flags = {word.partition("=")[0] for word in args}
         try:
             surplus = super().parse_args(ctx, args)
         except click.BadParameter as error:
-            if isinstance(error.param, Option) and (typed := flags.intersection(error.param.aliases)):
-                error.param_hint = f"'{min(typed)}', an alias of '{error.param.opts[0]}'"
             parsed, surplus, _ = self.make_parser(ctx).parse_args(words)
             ctx.params = parsed | ctx.params  # click has stopped before it assigned the others.
             if not ctx.resilient_parsing and (hints := _list_hints(ctx, surplus)):
@@ -149,16 +121,8 @@ class Command(click.Command):
         """Return the whole first sentence for the list of a group, which wraps it."""
         return super().get_short_help_str(sys.maxsize)
 
-    def list_aliases(self) -> Iterator[tuple[str, str]]:
-        """Yield each other spelling with the one that it stands for."""
-        for option in self.params:
-            if isinstance(option, Option):
-                yield from ((alias, option.opts[0]) for alias in option.aliases)
-                if option.stands_for:
-                    yield f"{option.opts[0]} {option.metavar}", option.stands_for
-
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the own options and the common ones. The whole help also has the hidden ones, and the aliases."""
+        """Write the own options and the common ones. The whole help also has the hidden ones."""
         own = []
         common = []
         for option in self.get_params(ctx):
@@ -169,7 +133,7 @@ class Command(click.Command):
                     own.append(record)
         sections = {"Options": own, "Common options": common}
         if shows_all(ctx):
-            sections |= self._describe_rest(ctx)
+            sections["Further options"] = self.describe_hidden(ctx)
         for title, rows in sections.items():
             if rows:
                 with formatter.section(title):
@@ -179,21 +143,15 @@ class Command(click.Command):
         """Return the spelling and the help of each rare option, which `--help` omits."""
         hidden = []
         for option in map(copy, self.params):
-            is_alias = isinstance(option, Option) and option.stands_for
-            if isinstance(option, click.Option) and option.hidden and not is_alias:
+            if isinstance(option, click.Option) and option.hidden:
                 option.hidden = False  # click has no record for a hidden option.
                 hidden.append(option.get_help_record(ctx))
         return [*filter(None, hidden)]
 
-    def _describe_rest(self, ctx: click.Context) -> dict[str, list[tuple[str, str]]]:
-        """Return the sections that only `help --all` prints."""
-        aliases = [(alias, f"Prefer {spelling}.") for alias, spelling in self.list_aliases()]
-        return {"Further options": self.describe_hidden(ctx), "Also accepted": aliases}
-
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Say where more is explained."""
         text = point_to_manual(self.manual)
-        if not shows_all(ctx) and any(self._describe_rest(ctx).values()):
+        if not shows_all(ctx) and self.describe_hidden(ctx):
             name = ctx.command_path.removeprefix(f"{ctx.find_root().info_name} ")
             text += f"\nList the rare options, too:       kubeproof help --all {name}"
         formatter.write_paragraph()

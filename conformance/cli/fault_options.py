@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 import click
 
-from kubeproof.conformance.cli.command import Option
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -24,7 +23,6 @@ def parse_commands(_context: click.Context, parameter: click.Parameter, texts: S
 custom_fault_option = click.option(
     "--custom-fault",
     "custom_faults",
-    cls=Option,
     multiple=True,
     metavar="NAME=COMMAND",
     callback=parse_commands,

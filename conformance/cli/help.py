@@ -86,7 +86,7 @@ def _list_topics() -> list[str]:
 
 @click.command("help", cls=Command, manual="command-line.md", context_settings={"ignore_unknown_options": True})
 @click.argument("words", metavar="[COMMAND|WORD|PAGE]", nargs=-1, shell_complete=make_completer(_list_topics))
-@click.option("--all", "is_whole", is_flag=True, help="List every command, or every option of one, with their other spellings.")
+@click.option("--all", "is_whole", is_flag=True, help="List every command, or every option of one.")
 @json_option
 @click.pass_context
 def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_json: bool) -> int:

@@ -25,7 +25,6 @@ from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.compatibility.spellings import FORMER_COMMANDS
 from kubeproof.conformance.report.headings import COLOURED
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.collector import postpone_collector
@@ -52,8 +51,6 @@ WRITE_FAILURES = (
     errno.EPIPE,
 )
 """These errors come from the machine, such as a full disk, and are no bugs."""
-FORMER = "Former spellings"
-"""Only `help --all` lists this group."""
 GROUPS = {
     "The three jobs": {
         "verify": "Verify invariants in CI. Check that your manifests survive rollouts, drains and the loss of a node "
@@ -100,7 +97,6 @@ GROUPS = {
         "export": "Convert a saved trace for another viewer.",
         "doctor": "Test whether Helm, kustomize, git and ORAS work, and list the optional parts of kubeproof.",
     },
-    FORMER: FORMER_COMMANDS,
 }
 """The commands with the first paragraphs of their help, so that listing them imports none."""
 EPILOG = """\
@@ -121,7 +117,7 @@ leads you through one. `kubeproof COMMAND --help` lists a command's options.
 The exit code is 0 if everything holds, 1 for a violation, 2 if the result is
 unknown, 3 for invalid input, and 4 for an internal error.
 """
-MODULES = {"spec": "conformance.commands.prove.cli", "report": "conformance.commands.check.cli", "export": "conformance.cli.show"}
+MODULES = {"spec": "conformance.commands.prove.cli", "export": "conformance.cli.show"}
 """The other commands have a module of their name here, or else a folder in commands/."""
 
 
@@ -173,9 +169,8 @@ class _ImportedOnUse(UserDict[str, Any]):
     def __getitem__(self, name: str) -> click.Command:
         if name not in self.data:
             raise KeyError(name)
-        function = name.replace("-", "_")
-        module = import_module(f"kubeproof.{_name_module(function)}")
-        command: click.Command = getattr(module, "help_" if name == "help" else function)
+        module = import_module(f"kubeproof.{_name_module(name)}")
+        command: click.Command = getattr(module, "help_" if name == "help" else name)
         return command
 
 
@@ -201,12 +196,11 @@ class _Commands(Group):
             raise _ReaderGone from None
         return result
 
-    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        titles = [title for title in GROUPS if title != FORMER or shows_all(ctx)]
-        widest = max(len(name) for title in titles for name in GROUPS[title])
-        for title in titles:
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
+        widest = max(map(len, self.commands))
+        for title, commands in GROUPS.items():
             with formatter.section(title):
-                formatter.write_dl([(f"{name:{widest}}", summary) for name, summary in GROUPS[title].items()])
+                formatter.write_dl([(f"{name:{widest}}", summary) for name, summary in commands.items()])
 
     def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         self.format_commands(ctx, formatter)
@@ -218,9 +212,7 @@ class _Commands(Group):
         formatter.write(EPILOG)
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        commands = [
-            (name, text.partition(". ")[0]) for title in GROUPS if title != FORMER for name, text in GROUPS[title].items()
-        ]
+        commands = [(name, text.partition(". ")[0]) for group in GROUPS.values() for name, text in group.items()]
         items = [CompletionItem(name, help=summary) for name, summary in commands if name.startswith(incomplete)]
         return items + click.Command.shell_complete(self, ctx, incomplete)
 

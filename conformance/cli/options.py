@@ -34,7 +34,6 @@ from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.output_kinds import ACCEPTED, JUNIT, PAGE, SARIF
 from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED
 
 if TYPE_CHECKING:
@@ -174,21 +173,10 @@ def make_list_option(flag: str, help_: str, complete: Complete) -> Decorator:
     def split(_context: click.Context, _parameter: click.Parameter, texts: Sequence[str]) -> tuple[str, ...]:
         return tuple(name.strip() for text in texts for name in text.split(",") if name.strip())
 
-    return click.option(flag, cls=Option, multiple=True, metavar="NAME,...", callback=split, shell_complete=complete, help=help_)
+    return click.option(flag, multiple=True, metavar="NAME,...", callback=split, shell_complete=complete, help=help_)
 
 
-def add_pairs_option(command: Callable[..., int]) -> Callable[..., int]:
-    """Add `--pairs`. Its former spelling is `--faults 2`."""
-
-    @click.option("--pairs", is_flag=True, help="Also try pairs of faults.")
-    @click.option("--faults", cls=Option, stands_for="--pairs", type=click.IntRange(1, 2), metavar="2")
-    @wraps(command)
-    def with_pairs(pairs: bool, faults: int | None, **arguments: Any) -> int:
-        if pairs and faults == 1:
-            raise InvalidInput("--faults", None, "expected either this or --pairs")
-        return command(pairs=pairs or faults == 2, **arguments)
-
-    return with_pairs
+pairs_option = click.option("--pairs", is_flag=True, help="Also try pairs of faults.")
 
 
 def print_listing(rows: Iterable[Mapping[str, str]], *, as_json: bool) -> None:

@@ -10,13 +10,10 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.compatibility.pages import FORMER_PAGES, FORMER_SECTIONS
-
 ROOT = Path(__file__).parents[2]
 PATTERNS = ("docs/**/*.md", "findings/*.md", "CHANGELOG.md", "RELEASING.md")
 """setup.py installs the same files."""
 BLOCK_OR_HEADING = re.compile(r"\n(?:```(?s:.*?)\n```|(#+) (.*))")
-FORMER_ANCHOR = re.compile(r'<a id="[\w-]+"></a>')
 
 
 class Section(NamedTuple):
@@ -47,14 +44,13 @@ def name_page(link: str) -> str:
 def find_page(link: str) -> str | None:
     """Return the page that a link means, or None if there is none. The pages within a folder omit it in their links."""
     name = name_page(link)
-    moved = FORMER_SECTIONS.get(f"{name}#{link.partition('#')[2]}")
-    candidates = (moved, name, FORMER_PAGES.get(name), f"generated/{name}", f"findings/{name}")
+    candidates = (name, f"generated/{name}", f"findings/{name}")
     return next((page for page in candidates if page in list_pages()), None)
 
 
 def read_page(page: str) -> str:
-    """Return the Markdown of a page, without the anchors that only serve former links in a browser."""
-    return FORMER_ANCHOR.sub("", list_pages()[page].read_text("utf-8"))
+    """Return the Markdown of a page."""
+    return list_pages()[page].read_text("utf-8")
 
 
 def split_sections(markdown: str) -> list[Section]:

@@ -30,7 +30,6 @@ ACTIVITIES = {
     "prove": "proving properties",
     "record": "recording events",
     "replay": "replaying events",
-    "report": "checking events",
     "schedule": "placing pods",
     "simulate": "simulating a cluster",
     "verify": "running checks",

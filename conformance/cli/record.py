@@ -173,7 +173,6 @@ def _warn(line: str) -> None:
 @click.option(
     "--duration",
     "seconds",
-    cls=Option,
     type=Seconds(0, YEAR_S),
     help="Stop after this time. Default: at Ctrl-C or SIGTERM.",
 )

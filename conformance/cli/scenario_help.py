@@ -10,7 +10,7 @@ from textwrap import wrap
 import click
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command, shows_all
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
@@ -39,7 +39,7 @@ class ExploringCommand(Command):
         for scenario in manual.list_scenarios():
             if scenario.ids[0] in self.list_scenarios(ctx.meta.get(__name__, ())):
                 self.introduce(scenario, formatter)
-                write_settings(scenario, formatter, has_aliases=shows_all(ctx) or self.name == "explore")
+                write_settings(scenario, formatter)
         super().format_epilog(ctx, formatter)
 
     def introduce(self, scenario: Entry, /, formatter: click.HelpFormatter) -> None:
@@ -83,7 +83,7 @@ def _print_overview(rows: Iterable[dict[str, str]]) -> None:
     click.echo("\n`kubeproof explore --list WORD` describes those that mention WORD, and -v all.")
 
 
-def write_settings(scenario: Entry, formatter: click.HelpFormatter, *, has_aliases: bool) -> None:
+def write_settings(scenario: Entry, formatter: click.HelpFormatter) -> None:
     """Write a scenario's settings, and for a failover its faults and workloads."""
     explained = _list_explained(scenario.section)
     with formatter.section("Settings (--set KEY=VALUE)"):
@@ -97,16 +97,13 @@ def write_settings(scenario: Entry, formatter: click.HelpFormatter, *, has_alias
         )
     if scenario.section in SECTIONS:
         with formatter.section("--set fault=NAME"):
-            formatter.write_dl(_list_faults(has_aliases=has_aliases))
+            formatter.write_dl(_list_faults())
         with formatter.section("--set workload=NAME"):
             formatter.write_dl([(", ".join(entry.ids), _read_meaning(entry)) for entry in explained if entry.kind == "workload"])
 
 
-def _list_faults(*, has_aliases: bool) -> list[tuple[str, str]]:
-    rows = []
-    for kind in list_failures(SEARCH):
-        aliases = f" Formerly: {', '.join(kind.aliases)}." if has_aliases and kind.aliases else ""
-        rows.append((kind.name, kind.meaning + aliases))
+def _list_faults() -> list[tuple[str, str]]:
+    rows = [(kind.name, kind.meaning) for kind in list_failures(SEARCH)]
     return [*rows, ("none", "No failure happens, but caches still lag and writes still arrive late.")]
 
 

@@ -1,4 +1,4 @@
-"""The click options for the timers of a leader election, which `kubeproof failover` and `failover-time` share."""
+"""The click options for the timers of a leader election, for `kubeproof failover --lease`."""
 
 from __future__ import annotations
 
@@ -7,15 +7,13 @@ from functools import partial
 
 import click
 
-from kubeproof.conformance.cli.command import Option
-from kubeproof.conformance.cli.options import Decorator
 from kubeproof.conformance.commands.timers import CLOCK_RATIO, LEASE, RELEASES_LEASE, RENEW, RETRY
 
 
-def make_timer_options(*, hides_rare: bool = False) -> Decorator:
-    """Return the options of a leader election. With `hides_rare`, only `help --all` lists those that few users need."""
+def add_timer_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the options of a leader election. Only `help --all` lists those that few users need."""
     timer = partial(click.option, metavar="DURATION", show_default=True)
-    rare = partial(click.option, hidden=hides_rare)
+    rare = partial(click.option, hidden=True)
     options = [
         timer("--lease", default=LEASE, help="Your --leader-elect-lease-duration."),
         timer("--renew", default=RENEW, help="Your --leader-elect-renew-deadline."),
@@ -27,20 +25,10 @@ def make_timer_options(*, hides_rare: bool = False) -> Decorator:
             show_default=True,
             help="How much faster one node's clock may run than another's, such as 1.01.",
         ),
-        rare(
-            "--step-down",
-            "step_down",
-            cls=Option,
-            is_flag=True,
-            help="The leader releases its Lease when it exits, as kube-scheduler does.",
-        ),
+        rare("--step-down", is_flag=True, help="The leader releases its Lease when it exits, as kube-scheduler does."),
         rare("--component", type=click.Choice(list(RELEASES_LEASE)), help="Only this component has the timers. Default: both."),
         rare("--coordinated", is_flag=True, help="The feature gate CoordinatedLeaderElection is on."),
     ]
-
-    def add_options(command: Callable[..., int]) -> Callable[..., int]:
-        for option in reversed(options):
-            command = option(command)
-        return command
-
-    return add_options
+    for option in reversed(options):
+        command = option(command)
+    return command

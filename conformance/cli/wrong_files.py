@@ -46,27 +46,26 @@ class Kind(NamedTuple):
 
 
 OF_OBJECTS = ("verify", "manifests", "manifests --from", "schedule --pod", "schedule --cluster", "serve --apply")
-OF_TRACES = ("check", "report")
-OF_RUNS = (*OF_TRACES, "replay", "show", "export")
+OF_RUNS = ("check", "replay", "show", "export")
 OF_PLANS = ("conform controller-manager", "conform cluster", "conform scheduler")
 SAMPLE_FACT = '{"node":"a","fact":"vote","term":1,"vote":"b"}'
 
 MANIFESTS = Kind("Kubernetes manifests", "try `kubeproof manifests FILE`", (*OF_OBJECTS, "failover"))
 APPLICATION = Kind("a part of a chart or a kustomization", "try `kubeproof manifests FOLDER`")
 DUMP = Kind(
-    "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), OF_TRACES
+    "the dump of a cluster", "try `kubeproof manifests FILE` or `kubeproof failover FILE`", (*OF_OBJECTS, "failover"), ("check",)
 )
 NODES = Kind(
     "the nodes of a cluster",
     "try `kubeproof failover FILE` or `kubeproof schedule --cluster FILE --pod POD`",
     ("failover", "schedule --cluster", "serve --apply"),
-    (*OF_OBJECTS, *OF_TRACES),
+    (*OF_OBJECTS, "check"),
 )
 PODS = Kind(
     "pods without a workload",
     "try `kubeproof schedule --pod FILE --cluster DUMP`",
     ("schedule --pod", "schedule --cluster", "serve --apply"),
-    (*OF_OBJECTS, *OF_TRACES, "failover"),
+    (*OF_OBJECTS, "check", "failover"),
 )
 VALUES = Kind("the values of a chart", "try `kubeproof manifests CHART --values FILE`")
 AUDIT_POLICY = Kind("an audit policy", "no command reads it; `kubeproof check --audit-policy` prints one to compare it with")
@@ -92,7 +91,7 @@ PROJECT = Kind("the configuration of a repository", "run `kubeproof verify` in i
 SPECIFICATION = Kind("a formal specification", "try `kubeproof prove FILE`", ("prove", "spec"))
 MODEL = Kind("a model in Python", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
 DATADRIVEN = Kind("a test file of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
-TRACE = Kind("a log or a trace of a running system", "try `kubeproof check FILE`", OF_TRACES)
+TRACE = Kind("a log or a trace of a running system", "try `kubeproof check FILE`", ("check",))
 RUN = Kind("a trace that kubeproof has saved", "try `kubeproof check FILE`", OF_RUNS)
 STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')

@@ -1,4 +1,4 @@
-"""The default timers of a leader election, and the components that have them. `failover` and `failover-time` share them."""
+"""The default timers of a leader election, and the components that have them."""
 
 LEASE = "15s"
 RENEW = "10s"

@@ -15,11 +15,9 @@ from collections.abc import Iterable, Iterator
 from importlib.util import find_spec
 from pathlib import Path
 
-from kubeproof.conformance.compatibility.imports import moved_to
-
 PACKAGE = Path(__file__).parents[2]
-START = (PACKAGE / "__init__.py", PACKAGE / "conformance/compatibility/imports.py")
-"""These import by computed names, but only commands, which no system calls, and moved modules, which `moved_to` finds."""
+START = PACKAGE / "__init__.py"
+"""It imports by computed names, but only commands, which no system calls."""
 ENGINE = PACKAGE / "conformance/explore"
 EVERYTHING = tuple(PACKAGE / name for name in ("impl", "conformance/nodes", "conformance/scenarios", "conformance/systems"))
 """The folders that count if a module computes the names of those that it imports."""
@@ -39,7 +37,7 @@ def find_dependencies(code: Iterable[Path]) -> list[Path]:
     waiting = [*code]
     while waiting:
         path = waiting.pop()
-        if path in found or path in START:
+        if path in found or path == START:
             continue
         found.add(path)
         if is_installed(path):
@@ -105,8 +103,6 @@ class _ModuleFinder:
         one.
         """
         if folders is None:
-            if new := moved_to(".".join(parts)):
-                parts = new.split(".")
             if parts[0] not in self._tops:
                 self._tops[parts[0]] = _find_top_level_module(parts[0])
             files, folders = self._tops[parts.pop(0)]

@@ -362,7 +362,7 @@ class Position:
         )
 
     def save(self, path: str | os.PathLike[str], goal: str | None = None) -> None:
-        """Save the path as a Run, which `replay`, `report`, `show` and `verify` take.
+        """Save the path as a Run, which `replay`, `check`, `show` and `verify` take.
 
         If it ends in hazards or violations, the Run is a counterexample of the `goal`, or else of the one that was reached last.
         """

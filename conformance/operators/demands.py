@@ -32,7 +32,7 @@ UPGRADE = Demand(
 PAIRS = Demand(
     DemandKind.BUDGET,
     "--pairs",
-    "--pairs or --faults 2 asks for two faults, but no test has had two",
+    "--pairs asks for two faults, but no test has had two",
     "select tests whose names have the form 'FIRST + SECOND', or remove the option",
 )
 

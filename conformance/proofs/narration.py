@@ -2,7 +2,7 @@
 
 There are three kinds: a run from an initial state that violates an invariant; a lasso, which ends in a loop that never reaches
 a goal; and a counterexample to induction, one step from a state that may be unreachable. They become sentences for the
-terminal, a table of states for the HTML page, and a trace file for `kubeproof show`, `report` and `replay`.
+terminal, a table of states for the HTML page, and a trace file for `kubeproof show`, `check` and `replay`.
 
 That Run has the `system` `specification`, and `RunOptions`, whose `sizes` are the numbers of elements of the sorts. Its first
 event is `initially`, and each further event is an action with its arguments. Every `state` has the values of all the

@@ -22,10 +22,10 @@ from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
-def require_extra(asked_by: str = "--report") -> None:
+def require_extra() -> None:
     """Raise InvalidInput if Jinja is missing. Commands call this first, since an error after the work would hide the verdict."""
     if find_spec("jinja2") is None:
-        raise InvalidInput(asked_by, None, f"needs the extra `report`: {format_install_command('report')}")
+        raise InvalidInput("--report", None, f"needs the extra `report`: {format_install_command('report')}")
 
 
 def write_report(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:

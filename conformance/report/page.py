@@ -1,4 +1,4 @@
-"""Writes results as one self-contained HTML page, for `--report` and `kubeproof report`.
+"""Writes results as one self-contained HTML page, for `--report`.
 
 Styles, scripts and data are inlined, so the page works as a CI artifact and without a network. It starts with the diagnosis
 of all results (diagnosis.html). Then each gets a section for its pictures, the failures first. The templates of single commands

@@ -2,7 +2,7 @@
 
 Each engine has its own abstraction of a failure, and its own id for it. Stored Runs and JSON contain these ids, so they never
 change. Users write and read only the names of this table: `find_id` translates what they write, and `name_failure` what they
-read. The ids and other former names are accepted as aliases, by every command.
+read. Stored descriptions have the ids, too, so every command accepts them.
 """
 
 from __future__ import annotations
@@ -37,14 +37,9 @@ class FailureKind(NamedTuple):
     ids: Mapping[Engine, str]
     """The engines that can model it, with their ids for it."""
     other_aliases: tuple[str, ...] = ()
+    """Further names that stored descriptions may have."""
     argument: str = ""
     """An example of what must follow the name in the description of a cluster."""
-
-    @property
-    def aliases(self) -> list[str]:
-        """Its former names."""
-        own = [id_ for engine, id_ in self.ids.items() if name_failure(engine, id_) == self.name]  # Two may share an id.
-        return [alias for alias in dict.fromkeys([*own, *self.other_aliases]) if alias != self.name]
 
     def list_command_lines(self) -> list[str]:
         """Return how each command that can model it is run."""
@@ -225,8 +220,4 @@ def explain_unknown_failure(engine: Engine, spelling: str, ids: Sequence[str]) -
     if kind := find_failure(spelling):
         command_lines = "; or ".join(kind.list_command_lines())
         return f"this command cannot model {kind.name}, but another one can: run {command_lines}"
-    problem = f"expected one of {', '.join(known)}, got {shortened(spelling)!r}"
-    if suggestion := suggest_similar(spelling, known):
-        return problem + suggestion
-    former = [id_ for id_ in ids if id_ not in known]
-    return f"{problem} (former names are accepted too: {', '.join(former)})" if former else problem
+    return f"expected one of {', '.join(known)}, got {shortened(spelling)!r}{suggest_similar(spelling, known)}"

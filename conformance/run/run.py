@@ -1,6 +1,6 @@
 """Reads and writes Runs, kubeproof's file format for traces (docs/run-format.md). Both directions stream.
 
-Simulators, explorers and recorders all write this format, so that one `check`, `replay` and `report` serves them all. A Run is
+Simulators, explorers and recorders all write this format, so that one `check`, `replay` and `show` serves them all. A Run is
 JSON Lines: a header, and then one line per event. The envelope is the same for every system; each system defines the types of
 its own actions, arguments, messages and states on top of it, as raft_events.py does.
 """

@@ -1,6 +1,6 @@
 """client-go's leader election as pure step functions: a candidate, and the Lease for which it competes."""
 
-from kubeproof.impl.election.bugs import KNOWN_BUGS, MISTAKES, Bugs, Faults
+from kubeproof.impl.election.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.election.elector import Elector
 from kubeproof.impl.election.lease import NO_LEASE, FenceState, LeaseEvent, LeaseState, fenced_write
 from kubeproof.impl.election.lease import step as lease_step
@@ -22,7 +22,6 @@ from kubeproof.impl.election.state import (
 
 __all__ = [
     "KNOWN_BUGS",
-    "MISTAKES",
     "NO_LEASE",
     "Answer",
     "Bugs",
@@ -31,7 +30,6 @@ __all__ = [
     "Elector",
     "ElectorState",
     "Event",
-    "Faults",
     "FenceState",
     "LeaderElectionRecord",
     "LeaseEvent",

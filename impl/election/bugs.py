@@ -65,6 +65,3 @@ NO_BUGS = Bugs()
 
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""
-
-# The names of Bugs, NO_BUGS and KNOWN_BUGS at commit 11ef37f.
-Faults, NO_FAULTS, MISTAKES = Bugs, NO_BUGS, KNOWN_BUGS

@@ -6,13 +6,11 @@ from dataclasses import dataclass
 from fractions import Fraction
 from math import ceil
 
-from kubeproof.impl.bugs import formerly
 from kubeproof.impl.election.bugs import NO_BUGS, Bugs
 
 JITTER_FACTOR = Fraction(6, 5)
 
 
-@formerly(faults="bugs")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
     """The settings of one candidate.

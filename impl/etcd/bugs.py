@@ -86,6 +86,3 @@ NO_BUGS = Bugs()
 
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""
-
-# Their names at commit 11ef37f.
-Faults, NO_FAULTS, MISTAKES = Bugs, NO_BUGS, KNOWN_BUGS

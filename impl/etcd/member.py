@@ -12,7 +12,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
-from kubeproof.impl.bugs import formerly
 from kubeproof.impl.etcd import configure
 from kubeproof.impl.etcd.encoding import decode
 from kubeproof.impl.etcd.requests import Member as ClusterMember
@@ -31,7 +30,6 @@ from kubeproof.impl.store import Backend, Committed, StorePanic
 from kubeproof.impl.store.backend import CONSISTENT_INDEX
 
 
-@formerly(raft_faults="raft_bugs")
 @dataclass(frozen=True, slots=True)
 class MemberOptions:
     """The options of a member, with etcd's defaults. The store's Options have the election timeout, in ms."""

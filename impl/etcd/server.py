@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
-from kubeproof.impl.bugs import formerly
 from kubeproof.impl.etcd import asking
 from kubeproof.impl.etcd.alarms import QUOTA_BYTES, AlarmStore, Space
 from kubeproof.impl.etcd.applier import Applier
@@ -61,7 +60,6 @@ _ROUND, _LEASES = b"r", b"l"
 """The kinds of read index requests to Raft: for a round of reads, or for leases in a term."""
 
 
-@formerly(faults="bugs")
 @dataclass(frozen=True, slots=True)
 class ServerOptions:
     """The options of a server, with etcd's defaults."""

@@ -1,6 +1,6 @@
 """etcd's Raft: RawNode, its configuration, an in-memory storage, and the types of its input and output."""
 
-from kubeproof.impl.raft.bugs import KNOWN_BUGS, MISTAKES, Bugs, Faults
+from kubeproof.impl.raft.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.raft.config import Config, Logger, ReadOnlyOption, Tracer
 from kubeproof.impl.raft.rawnode import Peer, RawNode
 from kubeproof.impl.raft.ready import Ready
@@ -20,13 +20,11 @@ from kubeproof.impl.raft.types import (
 
 __all__ = [
     "KNOWN_BUGS",
-    "MISTAKES",
     "Bugs",
     "ConfState",
     "Config",
     "Entry",
     "EntryType",
-    "Faults",
     "HardState",
     "Logger",
     "MemoryStorage",

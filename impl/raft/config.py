@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Protocol
 
-from kubeproof.impl.bugs import formerly
 from kubeproof.impl.raft.bugs import NO_BUGS, Bugs
 from kubeproof.impl.raft.storage import Storage
 from kubeproof.impl.raft.types import LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD, NO_ID, NO_LIMIT
@@ -34,7 +33,6 @@ Tracer = Callable[[str, object, object], None]
 `subject` the message, entry or membership concerned, or None."""
 
 
-@formerly(faults="bugs")
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Config:
     """The settings of one node. Timeouts count in ticks, sizes in bytes.

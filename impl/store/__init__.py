@@ -86,7 +86,7 @@ The store differs from etcd's in this:
 """
 
 from kubeproof.impl.store.backend import Backend, Committed
-from kubeproof.impl.store.bugs import KNOWN_BUGS, MISTAKES, Bugs, Faults, as_released
+from kubeproof.impl.store.bugs import KNOWN_BUGS, Bugs, as_released
 from kubeproof.impl.store.errors import StoreError, StorePanic
 from kubeproof.impl.store.hash_kv import HashKV, hash_kv
 from kubeproof.impl.store.lessor import Lessor
@@ -100,14 +100,12 @@ from kubeproof.impl.store.watch_state import StreamState
 
 __all__ = [
     "KNOWN_BUGS",
-    "MISTAKES",
     "Applied",
     "Backend",
     "Bugs",
     "Committed",
     "Event",
     "EventType",
-    "Faults",
     "HashKV",
     "KeyValue",
     "Lessor",

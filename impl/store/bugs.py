@@ -118,9 +118,6 @@ NO_BUGS = Bugs()
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""
 
-# Their names at commit 11ef37f.
-Faults, NO_FAULTS, MISTAKES = Bugs, NO_BUGS, KNOWN_BUGS
-
 
 def as_released(version: Version) -> Bugs:
     """The bugs of a line's last release (Version.release), as far as a client can see them without a crash."""

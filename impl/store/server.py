@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.impl.bugs import formerly
 from kubeproof.impl.store import compaction, transactions
 from kubeproof.impl.store.backend import BATCH_LIMIT, CONSISTENT_INDEX, Backend, LeaseRecord
 from kubeproof.impl.store.bugs import NO_BUGS, Bugs
@@ -50,7 +49,6 @@ from kubeproof.impl.store.versions import Version
 from kubeproof.impl.store.watch import WatchHub, WatchOptions
 
 
-@formerly(faults="bugs")
 @dataclass(frozen=True, slots=True)
 class Options:
     """The options of a server, with etcd's defaults. Times to live are in seconds."""

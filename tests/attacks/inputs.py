@@ -127,11 +127,6 @@ def make_check_audit_log(folder, _):
 
 
 @declare
-def make_report(*_):
-    return make_check_watches()._replace(command="report watches.ndjson")
-
-
-@declare
 def make_interaction(*_):
     right = Addition("\nvote cfg=(NUMBER) votes=(n)\n----\nVoteLost\n", "votes.txt")
     return Input("interaction votes.txt", {"votes.txt": "vote cfg=(1) votes=(n)\n----\nVoteWon\n"}, (right,))
@@ -217,8 +212,8 @@ def make_failover(*_):
 
 
 @declare
-def make_failover_time(*_):
-    return Input("failover-time --lease 15s --renew 10s --retry 2s")
+def make_failover_timers(*_):
+    return Input("failover --lease 15s --renew 10s --retry 2s")
 
 
 # ---- real processes
@@ -266,7 +261,7 @@ def make_conform_apiserver(folder, servers: ExitStack):
     server = servers.enter_context(served(folder, "--api-only"))
     servers.enter_context(front.run_front(server, front.Bug("dryRun=All"), folder / "front"))
     context = shlex.join(["--kubeconfig", str(folder / "front"), "--context", "front"])
-    return Input(f"conform apiserver {context} --resource configmaps --no-races --seconds 0 --seed 1")
+    return Input(f"conform apiserver {context} --resource configmaps --no-races --duration 0 --seed 1")
 
 
 @declare

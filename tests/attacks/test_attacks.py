@@ -116,7 +116,7 @@ def test_no_attack_makes_a_violated_input_hold(target, request, number):
 
 def test_each_command_with_a_verdict_is_attacked():
     for command in set().union(*GROUPS.values()) - WITHOUT_VERDICT - {"serve"}:
-        assert any(name.startswith(command.replace("-", "_")) for name in INPUTS), command
+        assert any(name.startswith(command) for name in INPUTS), command
 
 
 def ignore_gaps():

@@ -51,7 +51,7 @@ def read_run(path, codes):
     yield f"show {path}", {0}
     yield f"export {path} --format itf", {0}
     yield f"export {path} --format shiviz", {0}
-    yield f"report {path}", codes
+    yield f"check {path}", codes
 
 
 # ---- logs
@@ -110,7 +110,7 @@ def write_lost_writes(markers):
         audit(5, "update", store(old, 14), store(old, 10)),
     ]
     save("audit.log", *events)
-    yield "report audit.log", VIOLATED
+    yield "check audit.log", VIOLATED
 
 
 @declare
@@ -128,7 +128,7 @@ def write_errors_in_a_bundle(markers):
     save("logs/objects.yaml", *markers.draw_objects())
     with tarfile.open("bundle.tar", "w") as archive:
         archive.add("logs")
-    yield "report bundle.tar", {0, 2}
+    yield "check bundle.tar", {0, 2}
 
 
 @declare
@@ -182,14 +182,13 @@ def make_header(system, **options):
 def write_panics(markers):
     panic = {"action": "panic", "actor": "1", "time_ms": 1, "args": {"reason": draw_panic(markers)}}
     save("store.ndjson", make_header("etcd"), panic)
-    yield "check store.ndjson", VIOLATED
     yield "replay store.ndjson", VIOLATED
     yield from read_run("store.ndjson", VIOLATED)
     state = {"term": 0, "vote": "", "commit": 0, "role": "StateFollower", "last_index": 0, "voters": [], "voters_outgoing": []}
     save("raft.ndjson", make_header("raft"), {"action": "start", "actor": "1", "time_ms": 0, "state": state}, panic)
     yield from read_run("raft.ndjson", VIOLATED)
     save("facts.ndjson", {"fact": "panic", "node": "1", "reason": draw_panic(markers)})
-    yield "report facts.ndjson", VIOLATED
+    yield "check facts.ndjson", VIOLATED
 
 
 @declare
@@ -197,7 +196,7 @@ def write_errors_of_a_store(markers):
     error = {"code": 3, "name": "InvalidArgument", "msg": draw_panic(markers)}
     request = {"op": "Range", "req": {"key": "a"}}
     save("answers.ndjson", {"meta": {"server": "3.6.14", "operations": 1}}, {"i": 0, **request, "err": error})
-    yield "report answers.ndjson", VIOLATED
+    yield "check answers.ndjson", VIOLATED
     events = [{"action": "invoke", "args": request}, {"action": "return", "args": {"err": error}}]
     save("store.ndjson", make_header("etcd"), *({"actor": "c1", "time_ms": 1} | event for event in events))
     yield from read_run("store.ndjson", ANY_VERDICT)
@@ -208,7 +207,7 @@ def write_errors_of_an_api_server(markers):
     value = markers.draw_secret()
     failures = [audit(second, "update", store(value, 10), code=500, message=draw_panic(markers)) for second in range(2, 9)]
     save("audit.log", audit(1, "create", store(value, 10), value), *failures)
-    yield "report audit.log", ANY_VERDICT
+    yield "check audit.log", ANY_VERDICT
 
 
 @declare

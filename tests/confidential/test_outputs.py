@@ -22,7 +22,6 @@ WITHOUT_OBJECTS = {
     "compare",
     "doctor",
     "envtest",
-    "failover-time",
     "help",
     "prove",
     "recorder",

@@ -22,9 +22,9 @@ PLAN_KEYS = (*KEYS, *(f"deploy.{key}" for key in DEPLOY_KEYS), *(f"steps.{key}" 
 
 
 def list_options():
-    """Yield names such as `check --always` and `check files`. `report` has the options of `check`."""
+    """Yield names such as `check --always` and `check files`."""
     for name, command in COMMANDS.items():
-        if name != "report" and any("--junit" in parameter.opts for parameter in command.params):
+        if any("--junit" in parameter.opts for parameter in command.params):
             yield from (f"{name} {parameter.opts[0]}" for parameter in command.params)
 
 

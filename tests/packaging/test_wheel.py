@@ -28,7 +28,13 @@ def test_nothing_is_missing(published, dist):
     files = [path for name in PACKAGES for path in (ROOT / name).rglob("*.*")]
     files += [path for pattern in pages.PATTERNS for path in ROOT.glob(pattern)]
     names = [str(path.relative_to(ROOT)) for path in files]
-    wanted = {name for name in names if (published / name).is_file()} | {"__init__.py", "__main__.py", "py.typed", "spec.py"}
+    wanted = {name for name in names if (published / name).is_file()} | {
+        "__init__.py",
+        "__main__.py",
+        "py.typed",
+        "spec.py",
+        "testing.py",
+    }
     with ZipFile(dist / WHEEL) as wheel:
         packed = {name.removeprefix("kubeproof/") for name in wheel.namelist() if not name.startswith(f"{NAME}.dist-info/")}
     assert packed == wanted

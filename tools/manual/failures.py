@@ -18,8 +18,3 @@ def tabulate_failures() -> str:
     """Return a row for each failure."""
     rows = [(code(kind.name), kind.meaning, code(*[TITLES[engine] for engine in kind.ids])) for kind in FAILURES]
     return table(("name", "what happens", "commands"), rows)
-
-
-def tabulate_aliases() -> str:
-    """Return a row for each failure that once had other names."""
-    return table(("name", "aliases"), [(code(kind.name), code(*kind.aliases)) for kind in FAILURES if kind.aliases])

@@ -85,7 +85,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         "faults": operators.tabulate_faults,
         "causes": partial(table, ("id", "cause", "fix"), [(code(cause.id), cause.title, cause.fix) for cause in CAUSES.values()]),
     },
-    "failures": {"failures": failures.tabulate_failures, "aliases": failures.tabulate_aliases},
+    "failures": {"failures": failures.tabulate_failures},
     "language": {"language": language.sections, "assumptions": ids.tabulate_assumptions_of_designs},
     "packages": {folder: partial(packages.list_tree, folder) for folder in packages.FOLDERS}
     | {"entry points": entries.tabulate_entry_points},

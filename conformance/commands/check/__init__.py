@@ -1,1 +1,1 @@
-"""`kubeproof check` checks traces and logs, also as `kubeproof report`."""
+"""`kubeproof check` checks traces and logs."""

@@ -1,19 +1,13 @@
-"""`kubeproof check`: checks whether recorded traces, logs or client histories obey the specification.
-
-`kubeproof report` is another spelling of `kubeproof check --report report.html`.
-"""
+"""`kubeproof check`: checks whether recorded traces, logs or client histories obey the specification."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import ExitStack
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from kubeproof.conformance.catalogue import FORMAT_NAMES
-from kubeproof.conformance.cli.command import Command, Option, list_inputs, list_outputs
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import (
     OneOf,
@@ -27,80 +21,9 @@ from kubeproof.conformance.cli.options import (
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.check.job import make_jobs
 from kubeproof.conformance.commands.check.options import CheckOptions
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.output_kinds import PAGE
-from kubeproof.conformance.run.replacing import Output, require_replaceable
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
-
-DEFAULT_PAGE = "report.html"
-
-
-_OPTIONS = (
-    click.argument("files", metavar="PATH...", nargs=-1, required=True),
-    click.option(
-        "--object", metavar="KIND/NAME", help="Instead of checking audit logs, tell who created, changed and deleted this object."
-    ),
-    click.option("--namespace", "-n", metavar="NAME", help="With --object: its namespace, if several have the name."),
-    click.option("--format", type=OneOf(lambda: FORMAT_NAMES), help="The format. By default it is recognised by content."),
-    click.option(
-        "--spec",
-        metavar="NAME|FILE.py[:NAME]",
-        help="Check that this specification or design explains the trace, such as an audit log. "
-        "`all` checks every specification for which the trace has the data.",
-    ),
-    click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
-    click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ."),
-    click.option(
-        "--rules", type=click.Choice(["raft", "etcd"]), help="Check a trace of Raft by the paper alone, or as strictly as etcd."
-    ),
-    click.option("--all", is_flag=True, help="List all violations instead of the first of each property."),
-    click.option(
-        "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or your own one of a counterexample."
-    ),
-    click.option("--initial-value", metavar="EDN", help="What each register of a client history holds before its first write."),
-    click.option(
-        "--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable."
-    ),
-    click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable."),
-    click.option(
-        "--cache-lag",
-        type=Seconds(),
-        help="How stale the caches of Kubernetes' components may be. Default: 5s, 1m after a disturbance, any with --spec.",
-    ),
-    click.option(
-        "--scheduler-profile",
-        "scheduler_profiles",
-        multiple=True,
-        metavar="NAME",
-        help="The schedulerName of a further profile or a custom scheduler to check. Repeatable.",
-    ),
-    click.option(
-        "--custom-controller",
-        "custom_controllers",
-        multiple=True,
-        metavar="NAME",
-        help="This controller, kube-scheduler or `all` is customised: its writes may differ from Kubernetes' own. Repeatable.",
-    ),
-    add_acceptance_options,
-    click.option(
-        "--whole-cluster",
-        is_flag=True,
-        help="The files contain the watches of a whole cluster, and all requests of its only client.",
-    ),
-    jobs_option,
-    make_release_option("that of the recording"),
-    cluster_option,
-    add_engine_options,
-)
-
-
-def add_check_options(command: Callable[..., int]) -> Callable[..., int]:
-    """Add the paths and options that `check` and `report` share."""
-    for option in reversed(_OPTIONS):
-        command = option(command)
-    return command
 
 
 def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_given: bool) -> None:
@@ -120,7 +43,59 @@ def _print_audit_policy(context: click.Context, _parameter: click.Parameter, is_
     callback=_print_audit_policy,
     help="Print a policy for kube-apiserver's --audit-policy-file that logs what the checks need, and exit.",
 )
-@add_check_options
+@click.argument("files", metavar="PATH...", nargs=-1, required=True)
+@click.option(
+    "--object", metavar="KIND/NAME", help="Instead of checking audit logs, tell who created, changed and deleted this object."
+)
+@click.option("--namespace", "-n", metavar="NAME", help="With --object: its namespace, if several have the name.")
+@click.option("--format", type=OneOf(lambda: FORMAT_NAMES), help="The format. By default it is recognised by content.")
+@click.option(
+    "--spec",
+    metavar="NAME|FILE.py[:NAME]",
+    help="Check that this specification or design explains the trace, such as an audit log. "
+    "`all` checks every specification for which the trace has the data.",
+)
+@click.option("--merge", is_flag=True, help="Check the files of several servers as one trace.")
+@click.option("--clock-skew", type=Seconds(), help="With --merge: how far clocks may differ.")
+@click.option(
+    "--rules", type=click.Choice(["raft", "etcd"]), help="Check a trace of Raft by the paper alone, or as strictly as etcd."
+)
+@click.option("--all", is_flag=True, help="List all violations instead of the first of each property.")
+@click.option(
+    "--model", metavar="NAME|FILE.py[:NAME]", help="The model of a client history, or your own one of a counterexample."
+)
+@click.option("--initial-value", metavar="EDN", help="What each register of a client history holds before its first write.")
+@click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable.")
+@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable.")
+@click.option(
+    "--cache-lag",
+    type=Seconds(),
+    help="How stale the caches of Kubernetes' components may be. Default: 5s, 1m after a disturbance, any with --spec.",
+)
+@click.option(
+    "--scheduler-profile",
+    "scheduler_profiles",
+    multiple=True,
+    metavar="NAME",
+    help="The schedulerName of a further profile or a custom scheduler to check. Repeatable.",
+)
+@click.option(
+    "--custom-controller",
+    "custom_controllers",
+    multiple=True,
+    metavar="NAME",
+    help="This controller, kube-scheduler or `all` is customised: its writes may differ from Kubernetes' own. Repeatable.",
+)
+@add_acceptance_options
+@click.option(
+    "--whole-cluster",
+    is_flag=True,
+    help="The files contain the watches of a whole cluster, and all requests of its only client.",
+)
+@jobs_option
+@make_release_option("that of the recording")
+@cluster_option
+@add_engine_options
 def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
     """Check traces and logs. Learn what happened in the audit logs, component logs or etcd logs of a cluster, or in the trace
     of a Raft library or a Jepsen test, and whether it was allowed.
@@ -147,34 +122,3 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
       kubectl get pods -A -w -o json | kubeproof check -
     """
     return report.run_all(*make_jobs(fill_options(CheckOptions, values), report.make_execution(jobs, cluster), announces=True))
-
-
-@click.command(cls=Command, manual="checking-kubernetes.md")
-@click.option("--out", cls=Option, stands_for="--report", writes=PAGE, metavar="FILE")
-@add_check_options
-def report(out: str | None, jobs: int | None, cluster: Cluster | None, report: Report, **values: Any) -> int:
-    """This is a former spelling of `kubeproof check --report report.html`.
-
-    It checks traces and logs, and writes an HTML page that needs no network. A saved trace gets a diagram, and the logs of a
-    control plane get a time axis.
-
-    \b
-    Examples:
-      kubeproof report logs-of-the-failover/
-      kubeproof report traces/*.ndjson --report traces.html
-    """
-    from kubeproof.conformance.report import require_extra, write_report
-
-    require_extra("kubeproof report")
-    context = click.get_current_context()
-    page = context.params["page"]
-    if not (out or page):
-        require_replaceable([*list_outputs(context), Output("--report", DEFAULT_PAGE, PAGE)], list_inputs(context))
-    with ExitStack() as stack:
-        if out or not page:
-            page = out or DEFAULT_PAGE
-            report = replace(report, files=(*report.files, (write_report, stack.enter_context(write_atomically(page)))))
-        execution = report.make_execution(jobs, cluster)
-        code = report.run_all(*make_jobs(fill_options(CheckOptions, values), execution, is_complete=True, announces=True))
-    click.echo(f"{page}: open it in a browser", err=report.as_json)
-    return code

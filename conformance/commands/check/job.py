@@ -1,4 +1,4 @@
-"""The jobs of `kubeproof check` and `report`.
+"""The jobs of `kubeproof check`.
 
 This is the one place that chooses how files are checked: one by one, as the logs of one cluster, against a specification, or by a
 replay. check/ detects each format and runs its checker.
@@ -43,15 +43,13 @@ def make_jobs(
     execution: Execution,
     *,
     has_replay: bool = False,
-    is_complete: bool = False,
     announces: bool = False,
     custom_controllers: Sequence[str] = (),
 ) -> list[Job]:
     """Return a job for each trace. Raises InvalidInput.
 
-    With `has_replay`, a result names the command that repeats it. If it `is_complete`, its details have all that the page shows
-    of an incident, for which the logs are read a second time. A job that `announces` tells the violations in a long log early.
-    `custom_controllers` are those of a whole configuration, which need not occur in these files.
+    With `has_replay`, a result names the command that repeats it. A job that `announces` tells the violations in a long log
+    early. `custom_controllers` are those of a whole configuration, which need not occur in these files.
     """
     options.require_valid(has_cluster=execution.cluster is not None)
     # A mistake in one of these is reported once, not for each file.
@@ -91,7 +89,7 @@ def make_jobs(
         if has_replay:
             command = shlex.join(["kubeproof", "check", *trace.files, *trace.list_flags()])
             result = replace(result, details=result.details | CheckDetails(replay=command))
-        return present(result).complete().result if is_complete else result
+        return result
 
     jobs = []
     for group in _group_files(options, execution.limits()):

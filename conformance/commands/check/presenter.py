@@ -1,4 +1,4 @@
-"""Presents the result of `kubeproof check` and `report`.
+"""Presents the result of `kubeproof check`.
 
 timeline.py and time_axis.py load the readers of logs, so only incidents import them.
 """

@@ -12,7 +12,6 @@ import click
 from msgspec import structs
 
 from kubeproof.conformance.catalogue import MAPS
-from kubeproof.conformance.cli.command import Option
 from kubeproof.conformance.cli.completion import complete_scenario, make_completer
 from kubeproof.conformance.cli.interactive import interactive_option, reject_other_options, serve_model, serve_scenario
 from kubeproof.conformance.cli.options import (
@@ -48,9 +47,8 @@ if TYPE_CHECKING:
 @click.option("--all", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @click.option("--pairs", is_flag=True, help="With --all: also try pairs of faults.")
 @set_option
-@click.option("--faults", cls=Option, stands_for="--set fault=NAME", multiple=True, metavar="NAME")
-@click.option("--workload", cls=Option, stands_for="--set workload=NAME", metavar="NAME")
-@click.option("--topology", cls=Option, stands_for="--set topology=NAME", metavar="NAME")
+@click.option("--faults", multiple=True, hidden=True, metavar="NAME", help="The same as --set fault=NAME. Repeatable.")
+@click.option("--workload", hidden=True, metavar="NAME", help="The same as --set workload=NAME.")
 @release_option
 @jobs_option
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
@@ -91,7 +89,6 @@ def explore(
     list_: bool,
     faults: tuple[str, ...],
     workload: str | None,
-    topology: str | None,
     interactive: bool,
     out: Path | None,
     jobs: int | None,
@@ -127,7 +124,8 @@ def explore(
     execution = report.make_execution(jobs, cluster, out)
     arguments, settings = split_settings(options.scenarios, list_assignments(options.settings))
     settings += [f"fault={fault}" for fault in faults]
-    settings += [f"{key}={value}" for key, value in (("workload", workload), ("topology", topology)) if value is not None]
+    if workload is not None:
+        settings.append(f"workload={workload}")
     scenarios, files = split_arguments(arguments)
     options = structs.replace(options, scenarios=[*scenarios], files=[*files], settings=settings)
     return run_exploration(options, execution, report, is_interactive=interactive)

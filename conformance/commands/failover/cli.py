@@ -18,17 +18,17 @@ from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import (
     OptionsT,
     add_engine_options,
-    add_pairs_option,
     fill_options,
     forbid_option,
     jobs_option,
     out_option,
+    pairs_option,
     set_option,
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.progress import show_preview
 from kubeproof.conformance.cli.scenario_help import ExploringCommand
-from kubeproof.conformance.cli.timers import make_timer_options
+from kubeproof.conformance.cli.timers import add_timer_options
 from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover.job import (
@@ -76,7 +76,7 @@ class _Failover(ExploringCommand):
 
 @click.command(cls=_Failover, manual="failover.md")
 @click.argument("files", nargs=-1, type=click.Path(allow_dash=True, readable=False), metavar="[FILE]...")
-@add_pairs_option
+@pairs_option
 @click.option(
     "--seeds",
     type=click.IntRange(0, 1000),
@@ -101,7 +101,7 @@ class _Failover(ExploringCommand):
 )
 @click.option("--no-suggestions", is_flag=True, hidden=True, help="With --search: do not try fixes for the hazards.")
 @out_option
-@make_timer_options(hides_rare=True)
+@add_timer_options
 @jobs_option
 @add_engine_options
 def failover(search: bool, interactive: bool, describe: bool, report: Report, **values: Any) -> int:
@@ -149,7 +149,7 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
         _reject(given, _TIMERS, "expected no FILE with {}; in a description, the timers are among the `flags`")
         options = _select_options(FailoverOptions, values)
         return _describe(options, report) if describe else _print_outages(options, report.make_execution(values["jobs"]), report)
-    _reject(given, (*_OF_TABLE, "--pairs", "--faults", "--release"), "expected a FILE with {}")
+    _reject(given, (*_OF_TABLE, "--pairs", "--release"), "expected a FILE with {}")
     if not any(flag in given for flag in _TIMERS):
         raise click.UsageError("expected a FILE (`kubeproof init --examples` writes one), or --search, --interactive or --lease")
     return _check_timers(values, report)

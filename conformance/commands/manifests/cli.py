@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_id_completer
 from kubeproof.conformance.cli.options import add_engine_options, cluster_option, fill_options, jobs_option, release_option
 from kubeproof.conformance.cli.output import Report
@@ -34,7 +34,6 @@ COUNT = click.IntRange(min=1)
 @click.option(
     "--event",
     "events",
-    cls=Option,
     multiple=True,
     metavar="EVENT",
     shell_complete=make_id_completer("event", manual.FAILURES),

@@ -20,11 +20,11 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.options import (
     add_engine_options,
-    add_pairs_option,
     cluster_option,
     fill_options,
     make_jobs_option,
     make_release_option,
+    pairs_option,
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configuration import HERE, read_project
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
 def add_campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     """Add the options of a campaign, and those of every engine. The command receives an Execution and a Report."""
 
-    @add_pairs_option
+    @pairs_option
     @click.option(
         "--patience",
         type=Seconds(),

@@ -27,7 +27,7 @@ class OperatorOptions(CampaignOptions):
     command: str | list[str]
     service_account: str | None = None
     faults: int = 1
-    """The faults in each test. 2 is the same as `pairs`."""
+    """Stored configurations have this key, where 2 means `pairs`."""
     network: Network = "loopback"
     stubs: list[str] = []
     spec: str | None = None

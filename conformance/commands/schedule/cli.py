@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import add_common_options, fill_options, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configured_folder import read_configured_release
@@ -35,11 +35,10 @@ from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 )
 @click.option(
     "--scheduler-config",
-    cls=Option,
     metavar="FILE",
     help="A KubeSchedulerConfiguration. Default: that of Kubernetes.",
 )
-@click.option("--scheduler-plugins", cls=Option, metavar="FILE.py", help="Also run the custom plugins in this file.")
+@click.option("--scheduler-plugins", metavar="FILE.py", help="Also run the custom plugins in this file.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
 @release_option
 @add_common_options

@@ -81,7 +81,6 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
 @click.option(
     "--set",
     "settings",
-    cls=Option,
     multiple=True,
     metavar="KEY[=VALUE]",
     shell_complete=_complete_setting,

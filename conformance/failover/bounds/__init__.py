@@ -15,7 +15,3 @@
 
 bounds.py has the formulas.
 """
-
-from kubeproof.conformance.compatibility.imports import forward_names
-
-__getattr__ = forward_names(f"{__name__}.bounds")

@@ -10,7 +10,3 @@
 
 It shares no formula with the bounds. Its caller uses them only to choose a `Goal`.
 """
-
-from kubeproof.conformance.compatibility.imports import forward_names
-
-__getattr__ = forward_names(f"{__name__}.simulation")

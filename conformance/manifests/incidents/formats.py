@@ -1,4 +1,4 @@
-"""Registers the counterexample files of `kubeproof manifests` as a format for `check`, `report` and `replay`.
+"""Registers the counterexample files of `kubeproof manifests` as a format for `check` and `replay`.
 
 Such a Run file holds the objects and the steps that lead to a violation (`runs`). Checking it means replaying it: if the steps
 reproduce the violation, the verdict is `violated`, and otherwise the file is invalid. The search engine is imported only when a

@@ -54,7 +54,7 @@ type setup struct {
 	AsV2              bool `json:"as_v2"`
 	Elected           bool `json:"elected"`
 
-	// Mistakes of the application around the library, as in impl/cluster/faults.py.
+	// Mistakes of the application around the library, as in impl/cluster/bugs.py.
 	VoteNotStored            bool `json:"vote_not_stored"`
 	SentBeforeWritten        bool `json:"sent_before_written"`
 	LastEntriesLostAtRestart bool `json:"last_entries_lost_at_restart"`

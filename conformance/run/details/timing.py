@@ -41,7 +41,7 @@ class FailoverTimes(Struct, omit_defaults=True):
 
 
 class TimingDetails(Details):
-    """The result of `kubeproof failover-time`."""
+    """The result of `kubeproof failover --lease`."""
 
     failures: dict[str, FailoverTimes]
     """The times for each kind of failure of the first component. `release` applies only if it releases its Lease."""

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.check import earlier
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.models import earlier
 
 STORED = Path(__file__).with_name("earlier")
 NOTICE = "checked in the earlier vocabulary"

@@ -53,7 +53,7 @@ def test_a_violation_comes_with_the_command_that_replays_it(tmp_path: Path) -> N
     assert kubeproof(tmp_path, *shlex.split(command.removeprefix("replay: kubeproof"))).returncode == 0
 
 
-@pytest.mark.parametrize("how", [("--threads", "1"), ("--threads", "3"), ("--exact",), ("--checkpoint", "here")])
+@pytest.mark.parametrize("how", [("--jobs", "1"), ("--jobs", "3"), ("--exact",), ("--checkpoint", "here")])
 def test_no_way_to_search_changes_the_outcome(tmp_path: Path, how: tuple[str, ...]) -> None:
     how = tuple(str(tmp_path / "here") if each == "here" else each for each in how)
     done = kubeproof(tmp_path, "explore", "--json", "two-phase-commit", "--set", "managers=5", *how)
@@ -83,7 +83,7 @@ def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
     [
         ((), "expected a SCENARIO"),
         (("register", "two-phase-commit", "--checkpoint", "x"), "expected one SCENARIO"),
-        (("register", "--threads", "0"), "'--threads', an alias of '--jobs'"),
+        (("register", "--jobs", "0"), "--jobs"),
         (("register", "--group", "slow"), "--group"),
         (("raft-elections-symmetric", "--exact"), "add --set symmetry=false"),
     ],

@@ -1,4 +1,4 @@
-"""`kubeproof failover` also spells `explore failover` and `failover-time`."""
+"""`kubeproof failover` also spells `explore failover`, and evaluates the timers of a leader election."""
 
 import json
 from pathlib import Path
@@ -26,11 +26,6 @@ def test_jobs_is_accepted_without_a_search(tmp_path):
     cluster.write_text("zones: {a: {control-plane: 3, workers: 1}}\nfailures: [node]")
     for words in ([str(cluster), "--seeds", "0"], ["--lease", "30s"]):
         assert CliRunner().invoke(cli, ["failover", *words, "--jobs", "1"]).stdout.startswith("HOLDS")
-
-
-def test_the_timers_are_those_of_failover_time():
-    options = "--lease 20s --retry 1s --clock-ratio 1.01 --component kube-scheduler"
-    assert read_result(f"failover {options}") == read_result(f"failover-time {options}")
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,6 @@ from kubeproof.conformance.cli import manual, record
 from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import GROUPS, cli
-from kubeproof.conformance.compatibility.spellings import FORMER_COMMANDS
 from kubeproof.conformance.record.etcd.faults import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
@@ -38,8 +37,8 @@ CATALOGUES = """
     systems.etcd.histories.judge:SUBJECTS systems.etcd.members:LACKING systems.etcd.simulation.simulate:LACKING
     systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES
     systems.raft.simulation.registry:BUGS K.logs.facts.properties:PROPERTIES K.logs.ordinary:NEEDS K.logs.rules.hazards:TOLERATED
-    K.manifests.accepted:PSEUDO_PROPERTIES K.manifests.properties:PROPERTIES K.manifests.traffic:HAZARDS K.manifests.wiring:WIRING
-    K.manifests.risks:FACTS K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
+    manifests.accepted:PSEUDO_PROPERTIES manifests.properties:PROPERTIES manifests.traffic:HAZARDS manifests.wiring:WIRING
+    manifests.risks:FACTS K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
 """.replace("K.", "systems.kubernetes.")
 
 
@@ -196,10 +195,10 @@ def test_a_group_cuts_off_no_sentence():
     assert "..." not in run("conform --help").partition("Commands:")[2]
 
 
-def test_the_help_has_the_three_jobs_first_and_no_former_spelling():
+def test_the_help_has_the_three_jobs_first_and_lists_every_command():
     listed = [word for word in re.findall(r"^  ([\w-]+)  ", run("--help"), re.MULTILINE) if word in cli.commands]
     assert listed[:3] == ["verify", "check", "failover"]
-    assert {*cli.commands} - {*listed} == {*FORMER_COMMANDS}
+    assert {*listed} == {*cli.commands}
 
 
 def test_the_help_names_the_command_that_make_verify_runs():
@@ -211,12 +210,11 @@ def test_the_whole_help_lists_every_command():
 
 
 @pytest.mark.parametrize("name", ["check", "conform store", "explore", "failover", "serve"])
-def test_the_whole_help_of_a_command_lists_every_spelling(name):
+def test_the_whole_help_of_a_command_lists_every_option(name):
     command = reduce(lambda group, word: group.commands[word], name.split(), cli)
     flags = [flag for option in command.params if isinstance(option, click.Option) for flag in option.opts]
-    others = [alias.split()[0] for alias, _ in command.list_aliases()]
-    assert {*flags, *others} <= set(re.findall(r"-[\w-]+", run(f"help --all {name}")))
-    if others:
+    assert {*flags} <= set(re.findall(r"-[\w-]+", run(f"help --all {name}")))
+    if any(getattr(option, "hidden", False) for option in command.params):
         assert f"kubeproof help --all {name}" in run(f"{name} --help")
 
 

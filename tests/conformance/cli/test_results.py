@@ -72,7 +72,7 @@ def test_a_search_without_faults_counts_none():
     [
         "check -v traces/bad-learner-counted-as-voter.ndjson",
         "failover conformance/cli/examples/cluster.yaml --seeds 0",
-        "failover-time",
+        "failover --lease 15s",
         "schedule --cluster docs/examples/cluster.yaml --pod docs/examples/database.yaml",
     ],
 )
@@ -120,8 +120,8 @@ def test_a_failover_names_its_workload_and_fault():
 
 @pytest.mark.parametrize("options", ["", "--clock-ratio 1.1", "--renew 13 --retry 3", "--component kube-controller-manager"])
 def test_the_advised_lease_is_the_shortest_that_holds(options):
-    [added] = re.findall(r"lease-duration by (\d+) s", run(f"failover-time {options}").stdout)
-    assert [run(f"failover-time {options} --lease {start + int(added)}").returncode for start in (14, 15)] == [1, 0]
+    [added] = re.findall(r"lease-duration by (\d+) s", run(f"failover {options} --lease 15s").stdout)
+    assert [run(f"failover {options} --lease {start + int(added)}").returncode for start in (14, 15)] == [1, 0]
 
 
 @pytest.mark.parametrize("name", EXCEPTIONS)

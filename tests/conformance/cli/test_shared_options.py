@@ -1,7 +1,6 @@
 """An option means the same in every command that has it."""
 
 import json
-import re
 from pathlib import Path
 
 import click
@@ -30,7 +29,6 @@ LACKING = {
     "serve": (COMMON, "Its output and exit code are those of its COMMAND. `check` takes the Run of --out."),
     "conform apiserver": ({"--jobs"}, "Each fault hits all servers, so faults take turns."),
     "conform store": ({"--jobs"}, "The checks share the revision and the compactions of one store."),
-    "failover-time": ({"--jobs"}, "It evaluates a formula."),
     "interaction": ({"--jobs"}, "Each directive depends on the one before."),
     "replay": ({"--jobs"}, "Each event depends on the one before."),
     "schedule": ({"--jobs"}, "Each pod's node depends on those before."),
@@ -54,11 +52,9 @@ def test_a_command_has_the_common_options_or_a_reason(name):
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_the_help_has_one_spelling_and_leads_on(name):
+def test_the_help_leads_to_the_manual(name):
     command = COMMANDS[name]
     text = CliRunner().invoke(cli, [*name.split(), "--help"]).stdout
-    for alias, _ in command.list_aliases():
-        assert not re.search(rf"{alias}\b", text)
     assert f"kubeproof help {command.manual}" in text
     assert (ROOT / "docs" / command.manual).is_file()
 
@@ -71,14 +67,10 @@ def test_no_duration_is_a_plain_number():
 @pytest.mark.parametrize(
     ("name", "one", "other"),
     [
-        ("serve", "--chaos pause,crash", "--faults pause --chaos=crash"),
-        ("simulate", "raft --option pre_vote", "raft --set pre_vote"),
-        ("manifests", "a --faults drain", "a --event drain"),
-        ("failover-time", "--releases", "--step-down"),
-        ("schedule", "--cluster a --pod b --config c", "--cluster a --pod b --scheduler-config c"),
-        ("conform apiserver", "--seconds 90 --fault a=b", "--duration 1m30s --custom-fault a=b"),
-        ("conform store", "--endpoint a --race-seconds 0", "--endpoint a --duration 0s"),
-        ("record kubernetes", "--out a --seconds 600", "--out a --duration 10m"),
+        ("serve", "--faults pause,crash", "--faults pause --faults=crash"),
+        ("conform apiserver", "--duration 90", "--duration 1m30s"),
+        ("conform store", "--endpoint a --duration 0", "--endpoint a --duration 0s"),
+        ("record kubernetes", "--out a --duration 600", "--out a --duration 10m"),
         ("bugs", "--time-limit 1e-3 --memory-limit 2048", "--time-limit 1ms --memory-limit 2Gi"),
         ("bugs", "--memory-limit 512MB", "--memory-limit 0.5g"),
     ],
@@ -98,7 +90,7 @@ def test_a_wrong_limit_is_rejected(flag, value):
     ("name", "words", "flag"),
     [
         ("explore", "--seed 1 --seed=2", "--seed"),
-        ("explore", "--threads 1 --jobs 2", "--jobs"),
+        ("explore", "--jobs 1 --jobs 2", "--jobs"),
         ("verify", "--base a --base b", "--base"),
         ("conform store", "--endpoint a --compact --no-compact", "--compact/--no-compact"),
         ("explore", "--seed 1 --seed 1 -v -v --forbid a --forbid b", None),
@@ -131,7 +123,7 @@ def test_a_second_name_is_refused(name, words, flag):
         "explore failover --all --set fault=pause --faults crash",
         "explore failover --set release=1.34 --release 1.35",
         "compare raft-crash --node etcd-raft --set terms=1 --set terms=2",
-        "simulate raft --set pre_vote --option pre_vote=false",
+        "simulate raft --set pre_vote --set pre_vote=false",
     ],
 )
 def test_a_setting_has_one_value(words):
@@ -156,21 +148,7 @@ def test_descriptions_and_lists_are_json_too(words, field):
     assert all(json.loads(line)[field] for line in lines)
 
 
-def test_report_takes_the_options_of_check(tmp_path):
-    assert list_flags("report") ^ list_flags("check") == {"--out", "--audit-policy"}
-    page = tmp_path / "page.html"
-    done = CliRunner().invoke(cli, ["report", str(TRACE), "--json", "--rules", "raft", "--out", str(page)], standalone_mode=False)
-    assert done.return_value == 1
-    assert json.loads(done.stdout)["property"] in page.read_text()
-
-
-@pytest.mark.parametrize("name", ["explore", "compare"])
-def test_threads_stands_for_jobs(name):
-    context = cli.commands[name].make_context(name, ["--threads", "3"], resilient_parsing=True)
-    assert context.params["jobs"] == 3
-
-
-@pytest.mark.parametrize(("words", "faults"), [([], 1), (["--pairs"], 2), (["--faults", "2"], 2)])
+@pytest.mark.parametrize(("words", "faults"), [([], 1), (["--pairs"], 2)])
 def test_pairs_stands_for_two_faults(words, faults):
     @click.command()
     @add_campaign_options
@@ -194,4 +172,4 @@ def test_jobs_is_the_number_of_processes(monkeypatch, words):
 
 @pytest.mark.parametrize("limit", ["--time-limit=0s", "--memory-limit=1Mi"])
 def test_even_a_formula_obeys_the_limits(limit):
-    assert cli.main(["failover-time", limit], standalone_mode=False) == 2
+    assert cli.main(["failover", "--lease=15s", limit], standalone_mode=False) == 2

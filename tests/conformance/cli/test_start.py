@@ -24,7 +24,13 @@ main()
 NEVER = {"numpy", "numba", "z3", "rich", "pathspec", "http.client", "kubeproof.models", "kubeproof.impl.apiserver.cel.checker"}
 FOREIGN = {
     "manifests": {f"{K}.logs", f"{K}.model", "kubeproof.conformance.failover", "kubeproof.impl.raft"},
-    "check": {f"{K}.manifests.problem", f"{K}.model", "kubeproof.impl.store", "kubeproof.impl.controllers", "yaml"},
+    "check": {
+        "kubeproof.conformance.manifests.problem",
+        f"{K}.model",
+        "kubeproof.impl.store",
+        "kubeproof.impl.controllers",
+        "yaml",
+    },
     "failover": {f"{K}.logs", f"{K}.model.clusters", "kubeproof.conformance.explore.explorer"},
 }
 

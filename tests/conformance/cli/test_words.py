@@ -43,7 +43,7 @@ def list_titles_of_notes():
 
 
 def list_failures():
-    return [spelling for kind in FAILURES for spelling in (kind.name, *kind.aliases)]
+    return [spelling for kind in FAILURES for spelling in (kind.name, *kind.ids.values(), *kind.other_aliases)]
 
 
 @pytest.mark.parametrize("list_printed", [list_first_words, list_labels, list_titles_of_notes, list_failures])

@@ -337,9 +337,9 @@ def test_the_commands_take_a_saved_path(start, tmp_path):
         assert (verified.returncode, verified.stdout.split()[0]) == (0, "REPRODUCED")
         assert "(2 of 2 checks passed, " in verified.stdout
         assert "its hazard occurs again [more_pods]\n  --> hazard.ndjson" in verified.stdout
-        assert run(["report", "harmless.ndjson"]).returncode == 0
+        assert run(["check", "harmless.ndjson", "--report", "report.html"]).returncode == 0
         assert "etcd elects a new leader" in (tmp_path / "report.html").read_text()
-        assert run(["report", "hazard.ndjson"]).returncode == 1
+        assert run(["check", "hazard.ndjson", "--report", "report.html"]).returncode == 1
         text = (tmp_path / "harmless.ndjson").read_text()
         (tmp_path / "other.ndjson").write_text(text.replace(f'"{numbers}"', '"0.0.0.0"'))
         assert run(["replay", "other.ndjson"]).returncode == 1

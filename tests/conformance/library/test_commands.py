@@ -26,12 +26,8 @@ from tests.conformance.conform.test_store import serving
 ROOT = Path(__file__).parents[3]
 WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name)]
 FUNCTIONS = {"conform controller-manager": "conform", "conform scheduler": "conform"}
-NO_FUNCTION = {"report": "It is `check` with a page."}
-KEYS = {"operator": "operators", "failover-time": "failover_time"}
-NO_KEY = {
-    **NO_FUNCTION,
-    "verify": "It reads the keys.",
-}
+KEYS = {"operator": "operators"}
+NO_KEY = {"verify": "It reads the keys."}
 TWO_ZONES = "zones: {a: {control-plane: 2, workers: 2}, b: {control-plane: 1, workers: 2}}\nfailures: [zone]\n"
 
 
@@ -49,9 +45,9 @@ def invoke(words):
     return CliRunner().invoke(cli, words.split(), standalone_mode=False, catch_exceptions=False)
 
 
-@pytest.mark.parametrize("name", [name for name in WITH_VERDICT if name not in NO_FUNCTION])
+@pytest.mark.parametrize("name", WITH_VERDICT)
 def test_a_command_has_a_typed_function(name):
-    function = getattr(kubeproof, FUNCTIONS.get(name, name.replace(" ", "_").replace("-", "_")))
+    function = getattr(kubeproof, FUNCTIONS.get(name, name.replace(" ", "_")))
     assert function.__annotations__.keys() == {*inspect.signature(function).parameters, "return"}
     for returned in function.__annotations__["return"].split(" | "):
         assert returned.removeprefix("Outcomes[").removesuffix("]") in kubeproof.__all__

@@ -63,7 +63,7 @@ COMMANDS = {**cli.commands, **{f"conform.{name}": command for name, command in c
 OF_OTHER_JOBS = {
     "failover": {"--search", "--set", "--forbid", "--out", "--jobs", "--lease", "--renew", "--retry", "--clock-ratio"}
 }
-"""These spell `explore` and `failover-time`, which have their own functions and keys."""
+"""These are for a search and for the timers, which have their own functions and keys."""
 
 
 def list_flags(name):
@@ -71,7 +71,7 @@ def list_flags(name):
     return flags - OF_OTHER_JOBS.get(name, set())
 
 
-WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name) and name != "report"]
+WITH_VERDICT = [name for name in COMMANDS if "--junit" in list_flags(name)]
 
 
 def spell(flag):
@@ -90,7 +90,7 @@ def in_empty_folder(tmp_path, monkeypatch):
 def test_each_option_is_a_key(name):
     keys = {*Project.__struct_fields__}
     if name != "verify":
-        entry = {"operator": "operators", "failover-time": "failover_time"}.get(name, name)
+        entry = {"operator": "operators"}.get(name, name)
         keys = (keys & FOR_ALL_ENTRIES) | {*ENTRIES[entry]}
     flags = list_flags(name).difference(ONLY_IN_A_TERMINAL, NOT_IN_THE_CONFIGURATION)
     assert not [flag for flag in flags if not spell(flag) & keys]
@@ -134,7 +134,7 @@ SAME = {
         "models = 'lock.py', set = {expires = true}, walks = 50, seed = 3",
         lambda: kubeproof.explore("lock.py", expires=True, walks=50, seed=3),
     ),
-    "failover-time": ("--lease 11s", "lease = 11", lambda: kubeproof.failover_time(11)),
+    "failover_time": ("--lease 11s", "lease = 11", lambda: kubeproof.failover_time(11)),
     "manifests": (
         f"api.yaml --nodes 3 --event install --no-suggestions --always 'none={NONE}'",
         f"files = 'api.yaml', nodes = 3, events = 'install', no_suggestions = true, always = {{none = '{NONE}'}}",
@@ -157,12 +157,13 @@ SAME = {
 def test_front_ends_and_writers_agree(name):
     words, keys, call = SAME[name]
     shutil.copytree(ROOT / "docs/examples", ".", dirs_exist_ok=True)
-    printed = run([name, *shlex.split(words), "-v", "--junit", "junit.xml"]).stdout
+    command = name.removesuffix("_time")  # The timers are flags of `failover`.
+    printed = run([command, *shlex.split(words), "-v", "--junit", "junit.xml"]).stdout
     time = re.compile(r"[\d.]+ s\)\n?\Z")  # The terminal has that of the whole command.
     assert time.sub("", ElementTree.parse("junit.xml").find("*/failure").text) == time.sub("", printed)
-    expected = json.loads(run([name, *shlex.split(words), "--json"]).stdout)
+    expected = json.loads(run([command, *shlex.split(words), "--json"]).stdout)
     called = call()
-    Path("kubeproof.toml").write_text(f"{name.replace('-', '_')} = {{{keys}}}")
+    Path("kubeproof.toml").write_text(f"{name} = {{{keys}}}")
     [configured] = kubeproof.verify(jobs=1)
     for outcome in (called, configured):
         assert (outcome.verdict, outcome.message) == ("violated", expected["message"])

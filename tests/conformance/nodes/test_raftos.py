@@ -126,7 +126,7 @@ def test_a_group_is_explored_without_what_is_not_there(tmp_path: Path, monkeypat
     monkeypatch.setattr(
         "kubeproof.conformance.scenarios.scenario.list_shipped", lambda _: [Path("raftos-two-leaders"), Path("register")]
     )
-    done = CliRunner().invoke(cli, ["explore", "--group", "full", "--threads", "1"])
+    done = CliRunner().invoke(cli, ["explore", "--group", "full", "--jobs", "1"])
     assert done.exit_code == 0
     assert "skipped: raftos-two-leaders: raftos 0.2.6 is not installed" in done.stderr
     assert done.stdout.startswith("HOLDS  A client that has written never reads an empty register")

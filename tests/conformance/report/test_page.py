@@ -186,7 +186,7 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
     ("arguments", "texts"),
     [
         (["bugs", "controller-stale-leader"], ["a second pod is created", 'data-step="0">1. ', "states <b>"]),
-        (["failover-time"], ["<td>the API server is slow</td><td>0 to 11.8 s</td>", "is down for less than 8 s"]),
+        (["failover", "--lease", "15s"], ["<td>the API server is slow</td><td>0 to 11.8 s</td>", "is down for less than 8 s"]),
     ],
 )
 def test_the_page_has_what_the_terminal_prints(tmp_path: Path, arguments: list[str], texts: list[str]) -> None:
@@ -232,7 +232,7 @@ def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, 
     assert page.locator(".node.draining.changed").count() == 1
     assert page.evaluate("document.documentElement.scrollWidth") <= width
     assert not errors
-    assert shops.kubeproof("report", result["counterexample"], "--out", path)[0] == 1
+    assert shops.kubeproof("check", result["counterexample"], "--report", path)[0] == 1
     assert open_page(path)[0].locator(".node").count() == 3
 
 
@@ -258,7 +258,7 @@ def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme:
     line = "I0101 00:00:{}.000000 1 leaderelection.go:1] {} lease kube-system/kcm: " + HOSTILE + "\n"
     (logs / "<b>a.log").write_text(line.format("00", "successfully acquired") + line.format(40, "failed to renew"))
     (logs / "b.log").write_text(line.format(30, "successfully acquired"))
-    done = CliRunner().invoke(cli, ["report", "-v", str(logs), "--out", str(tmp_path / "page.html")])
+    done = CliRunner().invoke(cli, ["check", "-v", str(logs), "--report", str(tmp_path / "page.html")])
     assert "00:00:40  <b>a does not give up Lease kcm until 10.0 s after b has acquired it" in done.output
     page, errors = open_page(tmp_path / "page.html", scheme, width)
     leader, former = (page.locator(f".band.is-{kind}").first.bounding_box()["width"] for kind in ("leader", "former"))
@@ -303,7 +303,7 @@ def test_facts_have_a_diagram(open_page: Callable, tmp_path: Path, wrapped: Call
 
 @pytest.mark.long
 def test_an_incident_reads_in_the_order_of_time(open_page: Callable, tmp_path: Path) -> None:
-    CliRunner().invoke(cli, ["report", str(EXAMPLES / "failover"), "--out", str(tmp_path / "page.html")])
+    CliRunner().invoke(cli, ["check", str(EXAMPLES / "failover"), "--report", str(tmp_path / "page.html")])
     page, errors = open_page(tmp_path / "page.html")
     times = [quote.split()[0] for quote in page.locator(".where pre").all_inner_texts()]
     assert times == ["03:05:41", "03:04:34", "03:05:27"]  # The wrong line comes before its causes.
@@ -386,7 +386,7 @@ def test_a_counterexample_of_raft_has_a_dot_for_each_step_and_the_logs(open_page
     assert page.inner_text(".what b") in page.inner_text(".evidence .now")
     assert errors == []
 
-    page, errors, _ = open_command(open_page, tmp_path, "report", json.loads(printed)["counterexample"])
+    page, errors, _ = open_command(open_page, tmp_path, "check", json.loads(printed)["counterexample"])
     assert page.locator(".raft-log .committed i").all_inner_texts() == ["t1", "t1"]
     assert "log empty" in page.inner_text(".now-shown")
     assert str(2**64 - 1) not in page.content()

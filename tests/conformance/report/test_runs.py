@@ -1,4 +1,4 @@
-"""`report` and `replay` take every kind of Run that kubeproof writes, and both draw it."""
+"""`check` and `replay` take every kind of Run that kubeproof writes, and both draw it."""
 
 import json
 import re
@@ -81,7 +81,7 @@ def test_a_counterexample_of_each_system():
         for name in names[:1]:
             run = find("explore", name)["counterexample"]
             assert draw("replay", run)[::2] in (("holds", "run"), ("holds", "sequence")), name
-            assert draw("report", run)[::2] in (("violated", "run"), ("violated", "sequence")), name
+            assert draw("check", run)[::2] in (("violated", "run"), ("violated", "sequence")), name
 
 
 def test_a_failover_is_drawn_as_the_model_has_it():
@@ -89,9 +89,9 @@ def test_a_failover_is_drawn_as_the_model_has_it():
     assert "scalings=2 lag=3" in found["settings"]
     require_reproduction(found, "sequence")
     damaged = edit(found["counterexample"], lambda lines: lines[1]["args"].update(requests=[7], stored=None))
-    assert draw("report", damaged) == ("violated", "deleted_claim", "sequence")
+    assert draw("check", damaged) == ("violated", "deleted_claim", "sequence")
     different = edit(found["counterexample"], lambda lines: lines[2].update(action="nap", args={"sends": 7}))
-    assert draw("report", different) == ("invalid", None, "run")
+    assert draw("check", different) == ("invalid", None, "run")
 
 
 def test_a_custom_model_runs_only_if_it_is_named():
@@ -100,12 +100,12 @@ def test_a_custom_model_runs_only_if_it_is_named():
     require_reproduction(found, "run", "--model", "wheel.py")
     # The announcement of the loop is no step of its own.
     assert re.findall(r'data-step="(\d)">(\d)', Path("page.html").read_text()) == [("0", "1"), ("1", "2"), ("2", "3")]
-    assert draw("report", found["counterexample"]) == ("unknown", None, "run")
+    assert draw("check", found["counterexample"]) == ("unknown", None, "run")
 
 
 def test_a_custom_node_is_not_started():
     run = find("explore", "register-two-servers")["counterexample"]
-    assert draw("report", edit(run, lambda lines: lines[0]["options"].update(node="./mine"))) == ("unknown", None, "run")
+    assert draw("check", edit(run, lambda lines: lines[0]["options"].update(node="./mine"))) == ("unknown", None, "run")
 
 
 def test_a_departure_from_a_custom_mapping_is_not_confirmed():
@@ -113,7 +113,7 @@ def test_a_departure_from_a_custom_mapping_is_not_confirmed():
     text = (ROOT / "docs/examples/failover.py").read_text()
     Path("failover.py").write_text(text.replace("do.require(chosen(d)", "do.require(~chosen(d)"))
     found = find("explore", "--model", "failover_model.py", "--refines", "failover_model.py")
-    for command in ("replay", "report"):
+    for command in ("replay", "check"):
         assert draw(command, found["counterexample"], "--model", "failover_model.py") == ("unknown", None, "run")
 
 
@@ -132,7 +132,7 @@ def test_a_specification_is_replayed_as_it_is_now(text, changes):
     Path("mine.py").write_text(HEAD + text)
     found = find("prove", "mine.py")
     require_reproduction(found, "states", "--model", "mine.py")
-    assert draw("report", found["counterexample"]) == ("unknown", None, "states")
+    assert draw("check", found["counterexample"]) == ("unknown", None, "states")
     for old, new in changes:
         Path("mine.py").write_text(HEAD + text.replace(old, new))
         assert draw("replay", found["counterexample"], "--model", "mine.py") == ("violated", "replay", "states"), new
@@ -150,7 +150,7 @@ def test_manifests():
 )
 def test_a_simulation(arguments):
     invoke("simulate", *arguments.split(), "--out", "run")
-    assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+    assert draw("replay", "run") == draw("check", "run") == ("holds", None, "run")
 
 
 def test_the_leaders_of_an_election_have_their_bands():
@@ -164,9 +164,9 @@ def test_a_recording_of_etcd_is_checked():
     assert CliRunner().invoke(cli, ["record", "etcd", "--operations", "20", "--out", "run"]).exit_code == 0
     # The watches of an old release have real bugs.
     Path("run").write_text("".join(line for line in Path("run").read_text().splitlines(True) if '"watch_re' not in line))
-    assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+    assert draw("replay", "run") == draw("check", "run") == ("holds", None, "run")
     Path("run").write_text(Path("run").read_text().replace('"revision":2}', '"revision":99}'))
-    assert draw("replay", "run")[0] == draw("report", "run")[0] == "violated"
+    assert draw("replay", "run")[0] == draw("check", "run")[0] == "violated"
 
 
 @pytest.mark.long
@@ -174,9 +174,9 @@ def test_a_recording_of_etcd_is_checked():
 def test_a_served_cluster(tmp_path):
     done = commands.run(["serve", "--out", "run", "--", "kubectl", "create", "configmap", "a"], tmp_path)
     assert done.returncode == 0, done.stderr
-    assert draw("replay", "run") == draw("report", "run") == ("holds", None, "run")
+    assert draw("replay", "run") == draw("check", "run") == ("holds", None, "run")
 
 
 def test_a_history_of_conform_apiserver_is_checked():
     run = TESTDATA / "stored/c38782bc/apiserver-pages.ndjson"
-    assert draw("replay", run) == draw("report", run) == ("violated", "list_consistent", "run")
+    assert draw("replay", run) == draw("check", run) == ("violated", "list_consistent", "run")

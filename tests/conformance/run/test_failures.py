@@ -12,7 +12,17 @@ from kubeproof.conformance.failover.inputs import failures as outages
 from kubeproof.conformance.interactive.page.site import list_settings
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.events import EVENTS, name_event, parse_event
-from kubeproof.conformance.run.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, SWEEP, Engine, list_failures
+from kubeproof.conformance.run.failures import (
+    FAILURES,
+    MANIFESTS,
+    OUTAGES,
+    SEARCH,
+    SIMULATION,
+    SWEEP,
+    Engine,
+    list_failures,
+    name_failure,
+)
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as searched
@@ -36,15 +46,21 @@ def test_the_table_has_exactly_the_failures_of_each_engine(engine, ids):
     assert {kind.ids[engine] for kind in list_failures(engine)} == {*ids}
 
 
+def list_spellings(kind):
+    """Return the name of a failure with its aliases. An id that two failures share belongs to the first."""
+    ids = [id_ for engine, id_ in kind.ids.items() if name_failure(engine, id_) == kind.name]
+    return sorted({kind.name, *ids, *kind.other_aliases})
+
+
 def test_a_spelling_means_one_failure():
-    counts = Counter(spelling for kind in FAILURES for spelling in (kind.name, *kind.aliases))
+    counts = Counter(spelling for kind in FAILURES for spelling in list_spellings(kind))
     assert [spelling for spelling, count in counts.items() if count > 1] == []
 
 
 @pytest.mark.parametrize("engine", Engine)
 def test_a_command_takes_every_spelling_or_names_the_commands_that_do(engine):
     for kind in FAILURES:
-        for spelling in (kind.name, *kind.aliases):
+        for spelling in list_spellings(kind):
             if engine in kind.ids:
                 assert READERS[engine](spelling, kind.argument) == kind.ids[engine]
             elif not (engine is MANIFESTS and spelling in EVENTS):
@@ -64,7 +80,7 @@ def test_an_event_is_printed_with_the_names_of_its_failures():
     assert name_event("upgrade+failover,node_loss") == "upgrade+crash,node_loss"
 
 
-def test_people_read_the_name_and_programs_the_former_id():
+def test_people_read_the_name_and_programs_the_id():
     words = ["simulate", "etcd", "--faults", "machine_loss", "--jobs", "1"]
     assert "machine_loss" in CliRunner().invoke(cli, [*words, "-v"]).stdout
     assert json.loads(CliRunner().invoke(cli, [*words, "--json"]).stdout)["faults"] == ["machine_crash"]

@@ -26,7 +26,6 @@ from tools.manual.commands import list_commands
 MANIFEST = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\n"
 TRACE = '{"format":"kubernetes-answers","version":1,"of":"api"}\n{"i":0,"method":"GET","path":"/api/v1/nodes/a","code":500}\n'
 COMMANDS = {name: command for name, command in list_commands(cli) if not isinstance(command, click.Group)}
-COMMANDS["report"] = cli.commands["report"]
 OPTIONS = [(name, option) for name, command in COMMANDS.items() for option in command.params if isinstance(option, click.Option)]
 OUTPUTS = [(name, option) for name, option in OPTIONS if getattr(option, "writes", None)]
 READ = {
@@ -217,11 +216,9 @@ def test_the_command_of_serve_may_name_what_the_server_writes():
 
 def test_files_whose_names_a_command_chooses_are_kept():
     write("a.ndjson", TRACE)
-    write("report.html", "<!doctype html>\n<title>Shop</title>\n")
     write("lease.tla", "---- MODULE lease ----\nEXTENDS Naturals\n====\n")
     write("crash.log", "panic\n")
     write("configmaps.ndjson", TRACE)
-    refuse("report .", "refusing to replace report.html: it is in the input folder .")
     refuse("spec lease --tla .", "refusing to replace lease.tla")
     for arguments, name in {
         "conform elector --out . -- false": "crash.log",

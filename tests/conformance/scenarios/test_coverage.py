@@ -247,7 +247,7 @@ def test_mistakes_are_invalid(parts: dict[str, str], problem: str) -> None:
 
 
 def by_command(keep_steps: bool) -> str:
-    arguments = ["--json", "--threads", "1", "--model", "counter.py", *["--keep-steps"] * keep_steps]
+    arguments = ["--json", "--jobs", "1", "--model", "counter.py", *["--keep-steps"] * keep_steps]
     return str(json.loads(CliRunner().invoke(explore_command, arguments).stdout)["verdict"])
 
 

@@ -82,7 +82,6 @@ COMPONENT = {
         manager(3, "--generate 2 --family replica-set --replay 'plan 2 (job)'", "with these families"),
     ),
     "--pairs": SameAs("operator --pairs"),
-    "--faults": SameAs("operator --pairs"),
     "--release": SameAs("operator --release"),
     "--custom-controller": EXCUSES,
     "--no-flags": NoDemand("It says how the command is started."),

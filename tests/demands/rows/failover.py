@@ -1,4 +1,4 @@
-"""The options of `failover` and `failover-time`, and those of `explore` that are about a failover or a sweep."""
+"""The options of `failover`, and those of `explore` that are about a failover or a sweep."""
 
 import json
 
@@ -55,11 +55,9 @@ TIMERS = {
 }
 ROWS = {
     **{f"failover {option}": row for option, row in TIMERS.items()},
-    **{f"failover-time {option}": SameAs(f"failover {option}") for option in TIMERS},
     "failover --pairs": Demand(
         Case(TABLE, 0, LOSS), Case(f"{TABLE} --pairs", 1, LOSS), Case(f"{TABLE} --pairs", 2, describe("cold_start"), "--pairs")
     ),
-    "failover --faults": SameAs("failover --pairs"),
     "failover --seeds": Demand(
         Case(TABLE, 2, describe("machine_loss", require={"leader": "1s"})),
         Case("failover cluster.json --seeds 1", 1, describe("machine_loss", require={"leader": "1s"})),
@@ -119,11 +117,5 @@ ROWS = {
         Case(EXPLORE, 0),
         Case(f"{EXPLORE} --workload job", 0, says="built-in job"),
         Case("explore failover web.json --workload shop", 3, WEB, "shop"),
-    ),
-    "explore --topology": Demand(
-        Case(SWEEP, 0),
-        Case(f"{SWEEP} --topology external", 0, says="external etcd"),
-        Case("explore sweep cluster.json --topology external", 3, LOSS, "topology"),
-        is_slow=True,
     ),
 }

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from kubeproof.conformance.cli import manual
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.fault_options import custom_fault_option, rounds_option
@@ -51,8 +51,6 @@ def _list_faults() -> list[str]:
 @click.option("--no-races", is_flag=True, help="Do not race two writes against each other at each step.")
 @click.option(
     "--duration",
-    "duration",
-    cls=Option,
     type=Seconds(0, 3600),
     default=f"{DEFAULTS.duration}s",
     show_default=True,

@@ -10,7 +10,7 @@ from typing import Any
 
 import click
 
-from kubeproof.conformance.cli.command import Command, Option
+from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.durations import Seconds
 from kubeproof.conformance.cli.fault_options import custom_fault_option, rounds_option, stress_option
 from kubeproof.conformance.cli.options import add_acceptance_options, add_engine_options, fill_options
@@ -43,8 +43,6 @@ from kubeproof.conformance.commands.conform.store.options import DEFAULTS, Store
 )
 @click.option(
     "--duration",
-    "duration",
-    cls=Option,
     type=Seconds(0, 86400),
     default=f"{DEFAULTS.duration}s",
     show_default=True,

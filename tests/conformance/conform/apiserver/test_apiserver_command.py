@@ -70,7 +70,7 @@ def name_context(server):
             pytest.param(*case, marks=pytest.mark.slow)
             for case in [
                 (["--context", "a", "--faults", "pause"], "--faults: expected either this or --context"),
-                (["--fault", "sleep 1"], "expected NAME=COMMAND"),
+                (["--custom-fault", "sleep 1"], "expected NAME=COMMAND"),
                 (["--faults", "paus"], "did you mean"),
                 (["--forbid", "all"], "--forbid"),
                 (["--resource", "../nodes"], "expected a plural"),
@@ -90,7 +90,9 @@ def test_bad_options_are_rejected(arguments, expected, tmp_path):
 @pytest.mark.usefixtures("raced_forms")
 def test_the_reference_holds_and_is_left_as_it_was(server, tmp_path):
     before = list_objects(server)
-    result = conform_here(*name_context(server), "--seconds", 0, "--fault", f"mine=touch {tmp_path}/ran", "--out", tmp_path)
+    result = conform_here(
+        *name_context(server), "--duration", 0, "--custom-fault", f"mine=touch {tmp_path}/ran", "--out", tmp_path
+    )
     assert result["verdict"] == "holds", result["message"]
     assert all(row["comparisons"] for row in result["guarantees"])
     assert result["faults"] == ["mine"]
@@ -105,8 +107,8 @@ def test_the_reference_holds_and_is_left_as_it_was(server, tmp_path):
         [
             (["--resource", "nodes"], "invalid", "expected a namespaced resource"),
             (["--resource", "pods"], "invalid", "--object: expected an object of pods"),
-            (["--no-races", "--fault", "mine=echo denied; exit 7"], "invalid", "got 7: denied"),
-            (["--seconds", 3600, "--time-limit", 10], "unknown", "time limit"),
+            (["--no-races", "--custom-fault", "mine=echo denied; exit 7"], "invalid", "got 7: denied"),
+            (["--duration", 3600, "--time-limit", 10], "unknown", "time limit"),
         ]
     ),
 )
@@ -135,7 +137,7 @@ PLANTED = {
 @pytest.mark.parametrize("guarantee", PLANTED)
 def test_a_planted_bug_is_found_and_shrunk(server, guarantee, tmp_path):
     kubeconfig = tmp_path / "front"
-    options = ["--seconds", 0, "--timeout", 10, "--out", tmp_path]
+    options = ["--duration", 0, "--timeout", 10, "--out", tmp_path]
     if guarantee not in ("cas_no_lost_update", "delete_hits_uid"):
         options.append("--no-races")
     with run_front(server, PLANTED[guarantee], kubeconfig):
@@ -158,7 +160,7 @@ def test_a_planted_bug_and_failing_writers_are_found(server, monkeypatch, tmp_pa
     monkeypatch.setattr(load, "TICK_S", 0.03)
     monkeypatch.setattr(campaign, "probe_timeouts", lambda *_: None)
     monkeypatch.setattr(reads, "SCOPES", reads.SCOPES[:1])
-    options = "--no-races", "--seconds", 0, "--out", tmp_path
+    options = "--no-races", "--duration", 0, "--out", tmp_path
     with run_front(server, PLANTED["list_consistent"]._replace(rejected=r"writer-\d"), tmp_path / "front"):
         result = conform_here("--kubeconfig", tmp_path / "front", "--context", "front", *options)
     assert result["verdict"] == "violated"
@@ -181,7 +183,7 @@ def test_a_planted_bug_and_failing_writers_are_found(server, monkeypatch, tmp_pa
 )
 def test_concurrent_work_that_never_succeeds_does_not_hold(server, bug, monkeypatch, tmp_path):
     monkeypatch.setattr(races, "list_writes", lambda _: WRITES[:1])
-    options = "--seconds", 0, "--timeout", 10, "--out", tmp_path
+    options = "--duration", 0, "--timeout", 10, "--out", tmp_path
     with run_front(server, bug, tmp_path / "front"):
         result = conform_here("--kubeconfig", tmp_path / "front", "--context", "front", *options)
     assert result["verdict"] in ("violated", "unknown")
@@ -194,7 +196,7 @@ def test_a_wrong_index_of_nodes_is_found(tmp_path):
     bug = Bug(r"(resourceVersion=0&fieldSelector=spec.nodeName)%3D ", r"\1%3Dnone ", r'Version=[1-9]\S*nodeName%3D&.*"DELETED"')
     pod = POD | {"spec": {"schedulerName": "none", "containers": POD["spec"]["containers"]}}
     (tmp_path / "pod.json").write_text(json.dumps(pod))
-    options = "--resource", "pods", "--object", tmp_path / "pod.json", "--no-races", "--seconds", 0, "--out", tmp_path
+    options = "--resource", "pods", "--object", tmp_path / "pod.json", "--no-races", "--duration", 0, "--out", tmp_path
     # Pods need the controller that creates service accounts.
     with served(tmp_path, "--nodes", "1") as server, run_front(server, bug, tmp_path / "front"):
         result = conform_here("--kubeconfig", tmp_path / "front", "--context", "front", *options)
@@ -207,7 +209,7 @@ def test_a_wrong_index_of_nodes_is_found(tmp_path):
 @pytest.mark.xdist_group("processes")
 @needs_kubernetes
 def test_the_enumeration_finds_the_races_of_finalizers(tmp_path):
-    small = "--servers", 1, "--resource", "configmaps", "--faults", "none", "--seconds", 0
+    small = "--servers", 1, "--resource", "configmaps", "--faults", "none", "--duration", 0
     result = conform_here(*small, "--forbid", REMOVES_SUCCESSOR, "--out", tmp_path)
     [example] = result["violations"]
     assert example["id"] == REMOVES_SUCCESSOR

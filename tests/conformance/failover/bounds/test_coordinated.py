@@ -1,4 +1,4 @@
-"""`failover` and `failover-time` under the feature gate CoordinatedLeaderElection."""
+"""The outages and the timers of `failover` under the feature gate CoordinatedLeaderElection."""
 
 from fractions import Fraction
 from math import inf

@@ -142,7 +142,7 @@ def test_a_documented_hazard_is_one_click_away_and_its_report_has_the_same_pictu
         page.click("#back")
     assert len(set(pictures)) == 5
 
-    CliRunner().invoke(cli, ["report", str(download.value.path()), "--out", str(tmp_path / "page.html")])
+    CliRunner().invoke(cli, ["check", str(download.value.path()), "--report", str(tmp_path / "page.html")])
     page.goto((tmp_path / "page.html").as_uri())
     for picture in pictures:
         assert page.inner_html(".view") == picture

@@ -13,7 +13,7 @@ import pytest
 
 from benchmarks import real_failover
 from kubeproof.conformance.cli.durations import Duration
-from kubeproof.conformance.commands.failover_time.cli import failover_time
+from kubeproof.conformance.commands.failover.cli import failover
 from kubeproof.conformance.commands.timers import RELEASES_LEASE
 from kubeproof.conformance.systems.election.failover_time import (
     Timing,
@@ -99,7 +99,7 @@ def test_a_partition_permits_two_leaders_exactly_if_the_timing_is_not_safe(
 
 def test_default_timing() -> None:
     """With a slow API server a leader was seen to work 17 seconds after its last renewal, with a lease of 15."""
-    command = [sys.executable, "-m", "kubeproof", "failover-time", "--json"]
+    command = [sys.executable, "-m", "kubeproof", "failover", "--lease", "15s", "--json"]
     result = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
     assert {name: tuple(each.values()) for name, each in result["failures"].items()} == {
         "crash": (13, 23.8, None),
@@ -118,14 +118,14 @@ def test_default_timing() -> None:
     [
         ("--lease 18", 1),
         ("--lease 18 --component kube-controller-manager", 0),
-        ("--lease 18 --component kube-controller-manager --releases", 1),
+        ("--lease 18 --component kube-controller-manager --step-down", 1),
         ("--lease 27", 1),
         ("--lease 28", 0),
         ("--lease 3 --renew 1.3 --retry 1 --component kube-controller-manager", 1),
     ],
 )
 def test_each_component_needs_a_safe_timing(options: str, code: int) -> None:
-    assert failover_time.main(options.split(), standalone_mode=False) == code
+    assert failover.main(options.split(), standalone_mode=False) == code
 
 
 @pytest.mark.parametrize(

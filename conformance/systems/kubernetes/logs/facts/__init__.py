@@ -12,7 +12,3 @@ folder imports from no other folder of logs/.
 - trials.py has what only the Run of a test can say.
 - properties.py lists the checked properties, and findings.py collects their violations.
 """
-
-from kubeproof.conformance.compatibility.imports import forward_names
-
-__getattr__ = forward_names(f"{__name__}.facts")

@@ -14,7 +14,3 @@ The other modules convert it into the stream of writes that the shared rules abo
 - ports.py remembers the host ports that the scheduler has lost by a known bug.
 - tallies.py runs the rules on each write, and counts their findings.
 """
-
-from kubeproof.conformance.compatibility.imports import forward_names
-
-__getattr__ = forward_names(f"{__name__}.history")

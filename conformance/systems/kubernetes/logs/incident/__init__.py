@@ -1,7 +1,7 @@
 """Builds the timeline of an incident: who was leader when, and what went wrong (docs/checking-kubernetes.md).
 
 After a failover, an administrator has separate logs of etcd, of the components and of the API servers. These modules put their
-events on one time axis with a lane for each process, for `kubeproof check` and `report` to show.
+events on one time axis with a lane for each process, for `kubeproof check` to show.
 
 state/ works out the state of the control plane, from which the headline and the verdict on outages follow, and changes.py draws
 it. The other modules only explain.
