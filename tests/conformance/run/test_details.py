@@ -17,7 +17,6 @@ from kubeproof.conformance.commands.check import cli as check
 from kubeproof.conformance.commands.compare import cli as compare
 from kubeproof.conformance.commands.explore import cli as explore
 from kubeproof.conformance.commands.failover import cli as failover
-from kubeproof.conformance.commands.failover_time import cli as failover_time
 from kubeproof.conformance.commands.interaction import cli as interaction
 from kubeproof.conformance.commands.manifests import cli as manifests
 from kubeproof.conformance.commands.prove import cli as prove
@@ -59,7 +58,7 @@ COMMANDS = {
     "interaction": (interaction.interaction, str(INTERACTION)),
     "placement": (schedule.schedule, "--cluster findings/kube-scheduler-budget-empty-selector.yaml --pod urgent"),
     "failover": (failover.failover, "conformance/cli/examples/cluster.yaml --seeds 1"),
-    "timing": (failover_time.failover_time, ""),
+    "timing": (failover.failover, "--lease 15s"),
     "requirement": (check.check, "one.log other.log --require misspelt"),
 }
 
