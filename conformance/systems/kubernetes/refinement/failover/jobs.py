@@ -7,7 +7,7 @@ late counts as in flight: the model delays only the requests of a sync that it a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from http import HTTPStatus
 from itertools import count
 from typing import Any
@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALIN
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS, select_collection
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, has, is_deleted, items
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import MappedStep, Proposal
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import MappedStep
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import (
     FailoverStep,
     build_failover_mapping,
@@ -78,22 +78,22 @@ class FailoverJob(Job):
         self._unnamed = (f"request {number}" for number in count())
         self._uids = {pod.key: pod.uid for pod in select_collection(step.before.items, "pods")}
         # A pod that counts as failed may have succeeded after its deletion, and may be gone.
-        failures = items(self._job, "status", "uncountedTerminatedPods", "failed")
-        if has(self._job, "SuccessCriteriaMet"):
-            failures = [*failures, *(f"failure {number}" for number in range(at(self._job, "status", "failed") or 0))]
-            self._add_removed_successes(failures)
-        self._pods[spec.failed] |= self._pods[spec.deleted].intersection(failures)
+        failures = items(self._stored.job, "status", "uncountedTerminatedPods", "failed")
+        if has(self._stored.job, "SuccessCriteriaMet"):
+            failures = [*failures, *(f"failure {number}" for number in range(at(self._stored.job, "status", "failed") or 0))]
+            self._stored.add_removed_successes(failures)
+        self._stored.pods[spec.failed] |= self._stored.pods[spec.deleted].intersection(failures)
         for job in _list_stale(step.move, KIND) or ():
-            counted = [pod for pod in list_successes(job) if pod not in list_successes(self._job)]
-            self._add_removed_successes(counted)
-            self._counted[count_successes(job) : count_successes(job) + len(counted)] = counted
+            counted = [pod for pod in list_successes(job) if pod not in list_successes(self._stored.job)]
+            self._stored.add_removed_successes(counted)
+            self._stored.counted[count_successes(job) : count_successes(job) + len(counted)] = counted
         if _list_stale(step.move, "pods"):
             for pod in step.move.ended.items:
                 state = CachedPod.of(pod.value)
                 is_removed = pod.key not in self._uids
                 if is_removed:
                     state = state._replace(is_ended=True, is_untracked=True)
-                self._add_pod(pod.uid, state, is_terminating=is_removed or is_deleted(pod.value))
+                self._stored.add_pod(pod.uid, state, is_terminating=is_removed or is_deleted(pod.value))
                 self._uids[pod.key] = pod.uid
 
     def take(self, writes: Iterable[Write], step: FailoverStep) -> MappedStep:
@@ -105,7 +105,7 @@ class FailoverJob(Job):
         end = MappedStep.of({}, [propose("observe_pod", pod) for pod in observed], {spec.expected: [(CONTROLLER, 0)]})
         return mapped._replace(calls=mapped.calls + end.calls, after=mapped.after + end.after)
 
-    def follow(self, writes: Sequence[Write], step: FailoverStep) -> Iterator[Proposal]:
+    def _record_step(self, writes: Sequence[Write], step: FailoverStep) -> None:
         move = step.move
         exchanges = move.effect.exchanges if move.effect else ()
         if move.name == ARRIVE:
@@ -115,31 +115,33 @@ class FailoverJob(Job):
         elif move.name == EXIT and move.ended and move.task.kind == KIND:
             unsent = [request for item in move.ended.items for request in self._read_request(item, None)]
             self._in_flight = [*dict.fromkeys(unsent)]
-        self._read_caches(_list_stale(move, "pods"), _list_stale(move, KIND))
+        self._set_caches(_list_stale(move, "pods"), _list_stale(move, KIND))
         # After a crash, the next leader lists the status. After other faults, the writer of a status is not known.
         is_only_writer = {*step.kinds} <= {faults.CRASH, faults.NODE}
-        self._remember(self._list_reported() if is_only_writer else ())
+        self._prior = self._compute_prior_facts(self._stored.list_reported() if is_only_writer else ())
         changes = iter(writes)
         for exchange in exchanges:
             if exchange.has_changed and exchange.request.key.startswith(("pods/", "jobs/")):
-                yield from self.explain(next(changes))
+                self._record_write(next(changes))
             if move.task.kind == KIND:
-                yield from self._explain_response(exchange)
+                self._record_response(exchange)
         if not (move.begun and move.begun.is_in_flight):
-            yield from ((REJECTIONS[kind], {"p": pod}) for kind, pod in self._in_flight)
+            self._actions += [(REJECTIONS[kind], {"p": pod}) for kind, pod in self._in_flight]
         if move.name in TAKEOVERS and move.task.process == MANAGER:
             if move.name != faults.PAUSE:
-                yield "stop", {"c": CONTROLLER}
-            yield "start", {"c": "successor"}
+                self._actions.append(("stop", {"c": CONTROLLER}))
+            self._actions.append(("start", {"c": "successor"}))
 
-    def _explain_response(self, exchange: Exchange) -> Iterator[Proposal]:
-        """Yield the decision behind a creation or a patch that has changed nothing, and the loss of a response."""
+    def _record_response(self, exchange: Exchange) -> None:
+        """Record the decision behind a creation or a patch that has changed nothing, and the loss of a response."""
         for kind, pod in self._read_request(exchange.request, exchange.served.after):
             if not exchange.has_changed and kind in (spec.creating, spec.untracking):
-                is_applied = exchange.served.code < HTTPStatus.BAD_REQUEST
-                yield from self._apply(kind, pod) if is_applied else self._send(kind, pod)
+                if exchange.served.code < HTTPStatus.BAD_REQUEST:
+                    self._record_arrival(kind, pod)
+                else:
+                    self._record_decision(kind, pod)
             if exchange.served.code == HTTPStatus.GATEWAY_TIMEOUT and kind is not spec.reporting:
-                yield propose("time_out", pod)
+                self._actions.append(propose("time_out", pod))
                 # It may stay in flight, but a retry is a new decision.
                 self._in_flight = [request for request in self._in_flight if request != (kind, pod)]
 
@@ -149,7 +151,7 @@ class FailoverJob(Job):
         if method == "POST":
             return [(spec.creating, stored.uid if stored else next(self._unnamed))]
         if method == "PUT":
-            changed = {*list_successes(self._job)} ^ {*list_successes(request.value["body"])}
+            changed = {*list_successes(self._stored.job)} ^ {*list_successes(request.value["body"])}
             return [(spec.reporting, pod) for pod in sorted(changed)]
         if request.key not in self._uids:
             return []
