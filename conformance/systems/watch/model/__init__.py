@@ -8,7 +8,7 @@ Components are `member 0`, ..., `client 0`, ..., and the `log`. A member's state
 streams, and the entries that it has received; a client's state is the events received by each of its watches, and the member at
 which its stream ends.
 
-These are the events:
+These are the events. "One of `crashes`" means that the event uses up one unit of that budget, which is an option of `model`.
 
 - `propose`, `propose_compaction`: the next write of a script, or a compaction, is appended to the log; one of `proposals`,
   `compactions`.
@@ -27,17 +27,21 @@ These are the events:
 - `restore_snapshot`: a member that lags behind gets the store of another one, and its streams continue; one of `snapshots`.
 
 The oracle is the result of the log (conformance/systems/store/model/history.py), without index, backend or compaction. In every
-state each client is compared with it. The properties have the same names and meanings as in models/watch: etcd's API
+state each client is compared with it. These invariants have the same names and meanings as in models/watch: etcd's API
 guarantees, and further checks of its robustness tests.
 
-`define_progress_is_told` is checked with `any_progress`.
+Two more properties say that no watch gets stuck. From every reachable state, some path without further writes or faults must lead
+to a goal. They do not say that every run takes that path.
 
-`define_catches_up` and `define_progress_is_told` are AG EF: no watch gets stuck. No progress is reported while a watch of the
-stream waits for a later revision (etcd watchable_store.go, progressIfSync). That includes a watch that was just resumed at
-the next revision.
+- `catches_up`: the goal is that each watch has received all its events, or was canceled because they are compacted.
+- `progress_is_told`: the goal is that each open watch was notified of the current revision. It is checked only with the option
+  `any_progress`, which allows any number of requests. It exempts the states in which a watch waits for a later revision, since
+  etcd then reports no progress on its stream (watchable_store.go, progressIfSync). That includes a watch that was just resumed at
+  the next revision.
 
-Exploration also reaches the witnesses: a victim, a canceled watch, one of a future revision, a stream that was lost with events
-received, progress.
+The search must also reach each of these witnesses that its options allow, so that the properties do not hold for lack of a case:
+a victim, a canceled watch, a watch of a future revision, a stream that broke after it had delivered events, and a notification of
+progress. properties.py defines the properties and the witnesses.
 
 The model makes these abstractions:
 

@@ -112,8 +112,8 @@ def _map_sync(before: MemberView, was: WatcherView, now: WatcherView, free: int,
     """Yield the actions of an unsynced watcher that reads the history: to its end, or as much as one response holds."""
     w = was.watcher
     new = _list_new_responses(now, free)
-    # A watcher whose group and next revision are unchanged was not served in this step.
-    if was.group is not Group.UNSYNCED or was[:3] == now[:3]:
+    is_served = was.group is not now.group or was.min_revision != now.min_revision
+    if was.group is not Group.UNSYNCED or not is_served:
         return
     next_revision = before.revision + 1 if now.group is Group.SYNCED else now.min_revision
     if new or now.group is Group.VICTIM:
