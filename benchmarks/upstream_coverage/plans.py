@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.versions import has_reference
 from kubeproof.conformance.operators.harness import play
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.preparation import prepare
-from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.replacement import NODE_RANGES
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.service import Service
@@ -157,5 +157,5 @@ class _RuleMonitor:
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:  # noqa: ARG002
         return []
 
-    def expects(self, step: int, state: State) -> bool | None:  # noqa: ARG002
-        return True
+    def assess(self, step: int, state: State) -> Assessment:  # noqa: ARG002
+        return Assessment.EXPECTED

@@ -34,7 +34,7 @@ from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.effects import Effect, make_effect
 from kubeproof.conformance.operators.harness.inputs import OF_LEADERSHIP
-from kubeproof.conformance.operators.harness.record import Key, Record, State
+from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, State
 from kubeproof.conformance.operators.leadership import find_breaches
 from kubeproof.conformance.operators.oracles import (
     check_ending,
@@ -121,14 +121,14 @@ class _TestMonitor(InvariantMonitor):
         super().__init__(task.select_invariants(invariants), setup)
         self._task = task
 
-    def expects(self, step: int, state: State) -> bool | None:
+    def assess(self, step: int, state: State) -> Assessment:
         if step == self._task.last:
-            return False
+            return Assessment.UNEXPECTED
         if step == 0:
-            return True
+            return Assessment.EXPECTED
         if step in self._task.waits or self.list_unmet(step, state):
-            return None
-        return True
+            return Assessment.UNDECIDED
+        return Assessment.EXPECTED
 
 
 def add_refinement(record: Record, setup: Mapping[Key, Object], replaces: Sequence[str]) -> Record:

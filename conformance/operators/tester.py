@@ -10,8 +10,6 @@ from __future__ import annotations
 
 import gc
 import os
-import tempfile
-from asyncio.sslproto import SSLProtocol
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -21,7 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kubeproof.conformance.operators import states
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault, Operator, OperatorTest
-from kubeproof.conformance.operators.harness.record import OPERATOR, Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.record import OPERATOR, Assessment, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.observation import Observer
 from kubeproof.conformance.operators.oracles import Oracles, list_triggered_faults, make_invariant_finding
 from kubeproof.conformance.operators.reference import Reference
@@ -36,8 +34,6 @@ if TYPE_CHECKING:
 
 GARBAGE_THRESHOLDS = 500_000, 2, 2
 """Most of a test's objects live until its end, so a worker looks for garbage only after several tests."""
-TLS_BUFFER = 1 << 15
-"""asyncio would clear 256 KiB for each connection, and a client opens dozens for discovery. A record of TLS has 16 KiB."""
 
 
 class Task(NamedTuple):
@@ -131,14 +127,7 @@ class Tester:
 
         if self._harness is None:
             become_worker()
-            # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
-            # private, and must outlast the task.
-            task_folder = tempfile.tempdir
-            tempfile.tempdir = None
-            try:
-                self._harness = Harness(self.operator, self._prepared)
-            finally:
-                tempfile.tempdir = task_folder
+            self._harness = Harness(self.operator, self._prepared)
         return self._harness
 
     def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
@@ -191,6 +180,15 @@ class InvariantMonitor:
                 self.broken.setdefault(name, step)
 
 
+class _ComparedState(NamedTuple):
+    """The latest state of a step that was compared with the reference."""
+
+    state: State
+    normalised: states.State
+    oracles: Oracles
+    """They have followed what was allocated up to this state."""
+
+
 class _TestMonitor(InvariantMonitor):
     """Tells the harness when a step is over, and when a test has failed."""
 
@@ -200,9 +198,8 @@ class _TestMonitor(InvariantMonitor):
         self._task = task
         self._design = tester.design
         self._observer = Observer(task.reference.random_names, task.reference.literal)
-        self._judged: dict[int, tuple[State, states.State]] = {}
+        self._compared: dict[int, _ComparedState] = {}
         self._writes: list[RecordedWrite] = []
-        self._oracles_after: dict[int, Oracles] = {}
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         self._observer.follow(write)
@@ -210,32 +207,50 @@ class _TestMonitor(InvariantMonitor):
         super().violated(objects, write)
         return [name for name in self.broken if self._ends_test(name)]
 
-    def expects(self, step: int, state: State) -> bool | None:
+    def assess(self, step: int, state: State) -> Assessment:
         task = self._task
         if step == task.last:
-            return False
+            return Assessment.UNEXPECTED  # The task asks for a test that waits in this step, and ends after it.
         if not task.reference.expected:
-            return None
-        normalised = self._observer.normalise_state(state)
-        self._judged[step] = state, normalised
-        is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
-        previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
-        last = max((earlier for earlier in self._judged if earlier < step), default=None)
-        oracles = self.oracles if last is None else self._oracles_after[last]
-        seen = {} if last is None else self._judged[last][1]
-        oracles = self._oracles_after[step] = oracles.follow_allocations(step, normalised, seen, self._writes)
-        wrong, _ = oracles.check_state(task.test.faults, step, normalised, previous, self._observer.authored)
-        if wrong:
-            return None if all(map(self._is_accepted, wrong)) or task.last is not None else False
+            return Assessment.UNDECIDED  # The expected states are yet to be learnt from this run.
+        if differences := self._compare_with_reference(step, state):
+            # A test goes on after accepted differences, so that they hide no later ones. One with a `last` step must reach that.
+            may_continue = task.last is not None or all(map(self._is_accepted, differences))
+            return Assessment.UNDECIDED if may_continue else Assessment.UNEXPECTED
         if unmet := self.list_unmet(step, state):
-            return False if any(map(self._ends_test, unmet)) else None
+            # The operator may still meet these invariants, so even an accepted one is waited for.
+            return Assessment.UNEXPECTED if any(map(self._ends_test, unmet)) else Assessment.UNDECIDED
         if step and self._design and not self._design.meets_goals({**self._setup, **state}):
-            return None  # The comparison of states may mask the field that a goal still waits for.
-        return None if step in task.waits else True
+            return Assessment.UNDECIDED  # The comparison of states may mask the field that a goal still waits for.
+        if step in task.waits:
+            return Assessment.UNDECIDED  # A retry or a slow timer of the operator may yet change the expected state.
+        return Assessment.EXPECTED
+
+    def _compare_with_reference(self, step: int, state: State) -> Sequence[Effect]:
+        """Return how the state after a step differs from the expected one, and keep it for the comparisons of later steps."""
+        faults = self._task.test.faults
+        normalised = self._observer.normalise_state(state)
+        # A step that was joined with the next one has no state of its own, so the latest compared step may be further back.
+        latest = max((earlier for earlier in self._compared if earlier < step), default=None)
+        oracles = self.oracles
+        seen: states.State = {}
+        if latest is not None:
+            oracles = self._compared[latest].oracles
+            seen = self._compared[latest].normalised
+        oracles = oracles.follow_allocations(step, normalised, seen, self._writes)
+        self._compared[step] = _ComparedState(state, normalised, oracles)
+        is_joined = any(fault.step < step < fault.step + fault.span for fault in faults)
+        previous = seen if latest == step - 1 and not is_joined else None
+        differences, _ = oracles.check_state(faults, step, normalised, previous, self._observer.authored)
+        return differences
 
     def get_normalised_states(self, record: Record) -> dict[int, states.State]:
         """Return the states of the record that were already normalised during the test, by step."""
-        return {step: found for step, (state, found) in self._judged.items() if record.states[step : step + 1] == (state,)}
+        return {
+            step: compared.normalised
+            for step, compared in self._compared.items()
+            if step < len(record.states) and record.states[step] == compared.state
+        }
 
     def _ends_test(self, name: str) -> bool:
         """Whether violating this invariant ends the test. The runs from which the baseline is learnt must always complete."""
@@ -250,7 +265,6 @@ def become_worker() -> None:
     if parent_process():
         gc.freeze()  # a collection would copy all inherited memory
         gc.set_threshold(*GARBAGE_THRESHOLDS)
-        SSLProtocol.max_size = TLS_BUFFER
         # Operators inherit the policy, under which a process that wakes does not preempt the one that has woken it (sched(7)).
         with suppress(AttributeError, OSError):
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))

@@ -64,13 +64,17 @@ def redirect_evidence(folder: Path) -> Iterator[None]:
         _scratch_parents.pop()
 
 
-def make_scratch_folder() -> tempfile.TemporaryDirectory[str]:
-    """Return a temporary folder for copies of inputs, which no search takes for further inputs."""
+def find_scratch_parent() -> str:
+    """Return the temporary folder of the system, for files that are no evidence and must not reach the user."""
     try:
-        parent = _scratch_parents[0] if _scratch_parents else tempfile.gettempdir()
+        return os.path.abspath(_scratch_parents[0] if _scratch_parents else tempfile.gettempdir())
     except FileNotFoundError:
         raise OSError(errno.EROFS, "no temporary folder is writable and has space", "TMPDIR") from None
-    return tempfile.TemporaryDirectory(prefix=SCRATCH_PREFIX, dir=os.path.abspath(parent), ignore_cleanup_errors=True)
+
+
+def make_scratch_folder() -> tempfile.TemporaryDirectory[str]:
+    """Return a temporary folder for copies of inputs, which no search takes for further inputs."""
+    return tempfile.TemporaryDirectory(prefix=SCRATCH_PREFIX, dir=find_scratch_parent(), ignore_cleanup_errors=True)
 
 
 @contextmanager

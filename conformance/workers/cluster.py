@@ -25,6 +25,7 @@ from uuid import uuid4
 
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.internal_errors import keep_traceback
+from kubeproof.conformance.run.outputs import redirect_evidence
 from kubeproof.conformance.run.unfinished import hash_program
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -169,8 +170,8 @@ class _TaskActor:
                 self._place.prepare()
                 self._is_prepared = True
             folder.mkdir(parents=True)
-            tempfile.tempdir = str(folder)
-            result = self._work(task)
+            with redirect_evidence(folder):
+                result = self._work(task)
         except Exception as error:
             result = keep_traceback(error)
         written = {str(path): path.read_bytes() for path in folder.rglob("*") if path.is_file()}

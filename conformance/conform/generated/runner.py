@@ -31,7 +31,7 @@ from kubeproof.conformance.conform.versions import Unsupported, has_reference, r
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Operator, OperatorTest, Step
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
-from kubeproof.conformance.operators.harness.record import Ending, Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.record import Assessment, Ending, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.rollout import ALONE
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.leadership import choose_rollout
@@ -197,5 +197,5 @@ class _StepMonitor:
         self._counts[write.step, write.key] += 1
         return [CONVERGES] if write.replica and self._counts[write.step, write.key] > REWRITES_MAX else []
 
-    def expects(self, step: int, state: State) -> bool | None:  # noqa: ARG002
-        return True
+    def assess(self, step: int, state: State) -> Assessment:  # noqa: ARG002
+        return Assessment.EXPECTED

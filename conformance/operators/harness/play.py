@@ -48,6 +48,7 @@ from kubeproof.conformance.operators.harness.process import ProcessTree
 from kubeproof.conformance.operators.harness.record import (
     SKIPPED,
     USER,
+    Assessment,
     Ending,
     FaultLimit,
     OnlineChecker,
@@ -575,38 +576,39 @@ class Execution:
 
     async def _converge(self) -> None:
         """Wait for the expected state. Raises Ended if there is one, and it does not come."""
-        if await self._await_state() is False and not self._launcher.runs_older:
+        if await self._await_state() is Assessment.UNEXPECTED and not self._launcher.runs_older:
             self._record_state()
             raise self._log.make_ending("unexpected-state", f"the state after step {self._cluster.step} is not the expected one")
 
-    async def _await_state(self) -> bool | None:
-        """Run until the state is the expected one, or has not changed for the test's patience. Return whether it is expected."""
+    async def _await_state(self) -> Assessment:
+        """Run until the state is the expected one, or has not changed for the test's patience. Return its assessment."""
         last_checked = None
-        is_expected = None
+        assessment = Assessment.UNDECIDED
         while True:
             await self._run_until_rest()
             if self._is_joined:
-                return None
+                return Assessment.UNDECIDED
             step = self._cluster.step
             if self._judge and last_checked != (step, len(self._cluster.writes)):
                 last_checked = step, len(self._cluster.writes)
-                is_expected = self._judge.expects(step, self._cluster.collect_state())
+                assessment = self._judge.assess(step, self._cluster.collect_state())
             watches = self._lock_step.leader.milestones - {CONNECTED, CAMPAIGNS, LEADS, SERVES_WEBHOOKS}
-            patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
+            is_starting = step == 0 and assessment is Assessment.UNDECIDED and watches
+            patience_s = START_PATIENCE_S if is_starting else self._test.patience_s
             if any(fault.kind in LASTING_ERRORS and fault.step == step for fault in self._test.faults):
                 patience_s += 2 * ERRORS_S  # An exponential backoff has grown meanwhile.
             patience_s += self._lagged_s  # A backoff that has grown throughout a lag is about as long as that lag.
-            if is_expected is False and self._is_retry_due:
+            if assessment is Assessment.UNEXPECTED and self._is_retry_due:
                 patience_s = max(patience_s, self._test.retry_s)
             if self._cluster.has_unnoticed_loss():
                 patience_s += self._cluster.replacement.node_grace_s
-            elif is_expected and (step == 0 or self._cluster.rules.is_converged(self._cluster.now)):
-                return True
+            elif assessment is Assessment.EXPECTED and (step == 0 or self._cluster.rules.is_converged(self._cluster.now)):
+                return assessment
             period_s = self._cluster.rules.find_period_s(self._cluster.now)
             self._period_s = max(self._period_s, period_s)
             patience_s += period_s
             if self._lock_step.silence.unchanged_s >= patience_s:
-                return is_expected
+                return assessment
             await self._sleep(min(EXIT_POLL_S, patience_s - self._lock_step.silence.unchanged_s))
 
     @property
@@ -950,10 +952,10 @@ class Execution:
         if not await self._cause_event(fault):
             self._is_event_refused = True
             return
-        is_expected = await self._await_state()
+        assessment = await self._await_state()
         self._cluster.rules.check_converged(self._cluster.now)
         self._record_state()
-        if fault.kind in NEEDING_REPAIR and not is_expected:
+        if fault.kind in NEEDING_REPAIR and assessment is not Assessment.EXPECTED:
             self._launcher.kill(self._lock_step.leader)
             await self._await_state()
             self._restarted = self._cluster.collect_state()

@@ -26,6 +26,7 @@ from kubeproof.conformance.operators.harness.last_error import GO_CRASH, find_la
 from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.orphans import MARKER
+from kubeproof.conformance.run.outputs import find_scratch_parent
 from kubeproof.conformance.run.verdict import InvalidInput
 
 LINE_MAX = 4000
@@ -40,7 +41,8 @@ class Guard(Watchdog):
     """A watchdog with a private `folder`."""
 
     def __init__(self) -> None:
-        self.folder = Path(tempfile.mkdtemp(prefix="kubeproof-"))
+        # The folder for evidence is sent to the user after each remote task, and deleted. This one has keys, and must last.
+        self.folder = Path(tempfile.mkdtemp(prefix="kubeproof-", dir=find_scratch_parent()))
         super().__init__(folder=self.folder)
 
     def close(self) -> None:

@@ -10,6 +10,7 @@ plain values, so that a worker process can return it.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from enum import Enum, auto
 from typing import Literal, NamedTuple, Protocol
 
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, FaultKind, OperatorTest, Point
@@ -491,14 +492,22 @@ class Record(NamedTuple):
         return str(Concealer(known=self.confidential).conceal(text))
 
 
+class Assessment(Enum):
+    """What a state means for the step that has led to it. The harness asks again after each further write."""
+
+    EXPECTED = auto()
+    """The step ends immediately."""
+    UNDECIDED = auto()
+    """The harness waits until the state has not changed for the test's patience, and then takes the next step."""
+    UNEXPECTED = auto()
+    """The harness waits likewise, and then ends the test."""
+
+
 class OnlineChecker(Protocol):
     """The checks that the harness calls while a test runs."""
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         """Return the names of the invariants that the cluster's objects violate after a write. Any of them ends the test."""
 
-    def expects(self, step: int, state: State) -> bool | None:
-        """Return whether a state is the expected one after a step, or None if that is not known.
-
-        True ends the step immediately. Otherwise the test waits for its patience, after which False ends the test.
-        """
+    def assess(self, step: int, state: State) -> Assessment:
+        """Say whether a state is the expected one after a step."""

@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from kubeproof.conformance.operators.harness.record import Assessment
+
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
 
 
@@ -26,10 +28,10 @@ def test_an_exception_that_nothing_awaits_is_raised(plant: Callable[[Any], objec
     planted = []
 
     class Planting(widgets.Counts):
-        def expects(self, step: int, state: Any) -> bool:
+        def assess(self, step: int, state: Any) -> Assessment:
             if step:
                 planted.append(plant(asyncio.get_running_loop()))
-            return super().expects(step, state)
+            return super().assess(step, state)
 
     with pytest.raises(KeyError, match="planted"):
         widgets.run(widgets.operator(nodes=1), judge=Planting([2]))
@@ -45,9 +47,9 @@ def test_an_exception_that_nothing_awaits_is_raised(plant: Callable[[Any], objec
 )
 def test_an_exception_in_a_request_a_watch_or_a_controller_is_raised(monkeypatch: pytest.MonkeyPatch, place: str) -> None:
     class Planting(widgets.Counts):
-        def expects(self, step: int, state: Any) -> bool:
+        def assess(self, step: int, state: Any) -> Assessment:
             monkeypatch.setattr(f"kubeproof.conformance.{place}", crash)
-            return super().expects(step, state)
+            return super().assess(step, state)
 
     with pytest.raises(KeyError, match="planted"):
         widgets.run(widgets.operator(nodes=1), judge=Planting([2]))

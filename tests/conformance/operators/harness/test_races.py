@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.operators.harness.faults import describe, list_single_faults
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.races import list_races, list_second_races
-from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, Ending, Key, Record, RecordedRequest
+from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, Assessment, Ending, Key, Record, RecordedRequest
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.silence import Silence
 from tests.conformance.operators.harness.widgets import (
@@ -126,7 +126,7 @@ def test_a_read_fails_at_a_restart(has_bug: bool) -> None:
 
 
 def test_a_lag_ends_if_the_start_waits_for_an_event() -> None:
-    judge = SimpleNamespace(violated=lambda *_: (), expects=lambda *_: True)
+    judge = SimpleNamespace(violated=lambda *_: (), assess=lambda *_: Assessment.EXPECTED)
     fault = before("lag", 0, "create", "configmaps", "default/key")
     record = run(operator("keyed"), fault, judge=judge, patience_s=3600)
     assert (record.ending.reason, None in record.reached) == ("completed", False)

@@ -11,7 +11,7 @@ import pytest
 from kubeproof.conformance.conform.components import get_batching_s
 from kubeproof.conformance.operators.harness.faults import describe, list_single_faults
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Fault, Operator, OperatorTest, Point
-from kubeproof.conformance.operators.harness.record import OPERATOR, Key
+from kubeproof.conformance.operators.harness.record import OPERATOR, Assessment, Key
 from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY, WITHOUT_ROW
 from kubeproof.conformance.operators.harness.runner import Harness
@@ -44,8 +44,8 @@ class Impatient:
     def violated(self, _objects, _write):
         return ()
 
-    def expects(self, _step, _state):
-        return True
+    def assess(self, _step, _state):
+        return Assessment.EXPECTED
 
 
 @pytest.fixture

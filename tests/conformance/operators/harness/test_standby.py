@@ -13,7 +13,7 @@ from kubeproof.conformance.operators import leadership
 from kubeproof.conformance.operators.groups import merge_timeline
 from kubeproof.conformance.operators.harness import election, supervisor
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, OwnContainer
-from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Key, Lock, Record
+from kubeproof.conformance.operators.harness.record import OPERATOR, Assessment, Ending, Key, Lock, Record
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.rollout import ALONE, Rollout, read_rollout
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
@@ -33,9 +33,10 @@ class Sizes:
     def violated(self, *_):
         return []
 
-    def expects(self, step, state):
+    def assess(self, step, state):
         value = state.get(Key("configmaps", "default", "a"))
-        return (value and value["data"]["size"]) == (None, "2", "3", None)[step]
+        size = value and value["data"]["size"]
+        return Assessment.EXPECTED if size == (None, "2", "3", None)[step] else Assessment.UNEXPECTED
 
 
 def play(options, fault, *, steps=(CREATE, GROW), replicas=2, overlaps=False, **fields):

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator, OperatorTest, Point, Step
-from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, State
+from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.serve.manifests import read_manifests
 
@@ -64,8 +64,8 @@ class Counts(NamedTuple):
         count = sum("widget" in each["metadata"].get("labels", ()) for each in objects.values())
         return ["few_maps"] if count > self.most else []
 
-    def expects(self, step: int, state: State) -> bool:
-        return len(maps(state)) == (0, *self.after)[step]
+    def assess(self, step: int, state: State) -> Assessment:
+        return Assessment.EXPECTED if len(maps(state)) == (0, *self.after)[step] else Assessment.UNEXPECTED
 
 
 def run(tested: Operator, *faults: Fault, judge: Counts | None = None, **fields: Any) -> Record:
