@@ -110,7 +110,7 @@ def record_etcd(
 
     kubeproof writes the requests, the responses and the watch events as a trace, in which `kubeproof check` looks for lost
     writes and stale reads. At the end, it stops that etcd and removes its data. The exit code is 1 if a member has exited by
-    itself, and 2 if one has not recovered for another reason.
+    itself, and 2 if one has not recovered for another reason, or if one of the faults has never taken place.
 
     With --endpoint, it starts nothing, and injects only the faults that you give with --custom-fault. The exit code is 2 if one
     of them has changed nothing, or if the store has not recovered.

@@ -101,6 +101,10 @@ def _summarize(server: str, counts: Mapping[str, int]) -> str:
 
 def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: BinaryIO, out: str) -> RecordingSummary:
     if scenario is not None:
+        if plan != Plan() or format_ != "run":
+            raise CannotBeRecorded(
+                "--scenario sends its own requests, so omit --members, --clients, --operations, --seed, --faults and --format"
+            )
         return _record_scenario(etcd, scenario, file)
     if unknown := set(plan.faults) - set(FAULTS):
         raise CannotBeRecorded(f"--faults: expected some of {', '.join(FAULTS)}, got {', '.join(sorted(unknown))}")
@@ -114,7 +118,7 @@ def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: Bin
         verdict = f"VIOLATED  {failure.message} [members_run]"
         lines += verdict if failure.is_violation else f"the recording has ended early: {failure.message}", _keep_log(failure, out)
     is_violated = any(failure.is_violation for failure in run.failures)
-    return RecordingSummary("\n".join(lines), not is_violated, is_complete=is_violated or not run.failures)
+    return RecordingSummary("\n".join(lines), not is_violated, is_complete=is_violated or not (run.failures or run.lacks_fault))
 
 
 def _keep_log(failure: Failure, out: str) -> str:

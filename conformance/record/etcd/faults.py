@@ -112,9 +112,14 @@ class Injector:
     def describe(self) -> list[str]:
         """Return the lines of the result about the moments, and about a fault that never took place."""
         lines = [describe_moments(self._tried, self._reached), *self._omitted] if self._tried else [*self._omitted]
-        if self._transfers and all(self._transfers):
+        if self.lacks_transfer:
             lines.append(f"no leadership transfer: {self._transfers[-1]}")
         return lines
+
+    @property
+    def lacks_transfer(self) -> bool:
+        """Whether each attempt at the fault `leader` has failed. No other fault can fail to take place."""
+        return bool(self._transfers) and all(self._transfers)
 
     def _take_away(self, outage: Outage, moment: Moment | None, random: Random) -> list[Endpoint]:
         load = self._load

@@ -73,6 +73,8 @@ class RecordedRun(NamedTuple):
     counts: Mapping[str, int]
     moments: Sequence[str]
     failures: Sequence[Failure]
+    lacks_fault: bool
+    """Whether a fault of the plan has never taken place."""
 
 
 def record_run(binary: str, plan: Plan, file: BinaryIO) -> RecordedRun:
@@ -100,7 +102,8 @@ def record_run(binary: str, plan: Plan, file: BinaryIO) -> RecordedRun:
             if member.name in down and not failures:
                 message = f"{member.name} has not responded for {START_S:g} s"
                 failures.append(Failure(member.name, message, is_violation=False, log=member.log.read()))
-        return RecordedRun(cluster.version, log.counts, injector.describe() if plan.faults else [], failures)
+        moments = injector.describe() if plan.faults else []
+        return RecordedRun(cluster.version, log.counts, moments, failures, injector.lacks_transfer)
 
 
 def _run_load(cluster: Cluster, load: Load, plan: Plan, injector: Injector) -> list[str]:
