@@ -72,7 +72,8 @@ def test_a_standby_of_a_release_takes_over(component, plan):
 
 def test_the_example_of_the_manual_finds_the_deleted_claim():
     arguments = read_block("docs/conform-components.md", "--forbid").removeprefix("kubeproof conform ")
-    result = conform(*shlex.split(arguments), "--only", "^freeze 1.*statefulsets")
+    narrowed = [f"{word} 1.*statefulsets" if word == "^freeze" else word for word in shlex.split(arguments)]
+    result = conform(*narrowed)
     assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
     assert any(group.get("is_hazard") for group in result["groups"])
 
