@@ -44,7 +44,11 @@ class Version(NamedTuple):
 
     @property
     def pins_kubelets(self) -> bool:
-        """Whether a kubelet beside an API server uses only that one. A server of k3s or RKE2 turns the agents' proxy off."""
+        """Whether a kubelet beside an API server uses only that one.
+
+        A server of k3s turns the agents' proxy off (k3s-io/k3s#710). One of RKE2 is not ready while its own API server is down
+        (rancher/rke2#7615).
+        """
         return self.distribution in ("k3s", "rke2")
 
     @property

@@ -33,7 +33,7 @@ SMALL_LIMITS = {"snapshot-count": 100, "snapshot-catchup-entries": CATCH_UP_ENTR
 LOGGER = {"logger": "zap"}
 """With the default logger of 3.4, each response waits for a lock that a member holds while it reports a failed write."""
 DEFAULT_CATCH_UP_ENTRIES = 5000
-"""A leader keeps so many entries from before its snapshot. Before 3.6, no flag changes that."""
+"""A leader keeps so many entries from before its snapshot. Before 3.5.14, no flag changes that."""
 ENTRIES_IN_FLIGHT = 800
 """A paused member may find 512 messages in its socket, and the leader's snapshot may be 100 entries old."""
 BURST = 200

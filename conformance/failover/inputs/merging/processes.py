@@ -47,7 +47,8 @@ TALOS_PROBE = {PROBE: Setting("30s", Source("k8stemplates/scheduler.go and contr
 DEFAULTS = {
     ("k3s", ETCD): SLOW_ETCD,
     ("k3s", API_SERVER): {
-        LIVENESS: Setting("never", Source("pkg/daemons/executor/embed.go", default_of="k3s")),  # It is no pod.
+        # The whole control plane is one process, and no pod.
+        LIVENESS: Setting("never", Source("docs.k3s.io", default_of="k3s")),
         ANONYMOUS: Setting("false", Source("k3s-io/k3s#3576", default_of="k3s")),
     },
     ("rke2", ETCD): SLOW_ETCD,

@@ -31,7 +31,7 @@ EFFECTS = {id_: hazard.sentence[0].lower() + hazard.sentence[1:-1] for id_, haza
 PREVENTIONS = {id_: hazard.prevention for id_, hazard in HAZARDS.items()} | {
     STUCK_CLIENTS: "an endpoint that checks /readyz, and closes the connections to a server that fails it",
     **dict.fromkeys(HAZARD_IDS, HAZARDS["two_leaders"].prevention),
-    "stale_release": "Kubernetes 1.38, whose client-go releases only its own Lease",
+    "stale_release": "a client-go that releases only its own Lease",
 }
 UNREACHED = {
     **dict.fromkeys(("lost_write", "duplicate_pod"), "a sweep restores no backup"),
