@@ -12,7 +12,7 @@ TABLE = "failover cluster.json --seeds 0"
 SWEEP = "explore sweep --jobs 1 --faults crash --set moments=binding masters=1"
 NO_JOBS = """'few=objects("jobs").size() < 9'"""
 NO_PODS = """'few=objects("pods").size() == 0'"""
-SAFE = "failover --lease 30s --renew 10s --retry 2s"
+SAFE_TIMERS = {"--lease": "30s", "--renew": "10s", "--retry": "2s"}
 MANAGER = "failover --component kube-controller-manager"
 
 
@@ -20,8 +20,16 @@ def describe(*failures, **keys):
     return {"cluster.json": json.dumps({"zones": make_zones(3), "failures": failures, **keys})}
 
 
+def set_timers(changed):
+    return " ".join(["failover", *(f"{option} {value}" for option, value in (SAFE_TIMERS | changed).items())])
+
+
+SAFE = set_timers({})
+
+
 def demand_timer(option, unsafe, invalid):
-    return Demand(Case(SAFE, 0), Case(f"{SAFE} {option} {unsafe}", 1), Case(f"{SAFE} {option} {invalid}", 3, says=option))
+    refused = Case(set_timers({option: invalid}), 3, says=option)
+    return Demand(Case(SAFE, 0), Case(set_timers({option: unsafe}), 1), refused)
 
 
 def demand_invariant(command, option, files):
@@ -36,7 +44,7 @@ TIMERS = {
     "--retry": Demand(
         Case(f"{MANAGER} --lease 18s", 0),
         Case(f"{MANAGER} --lease 18s --retry 8s", 1),
-        Case(f"{SAFE} --retry 0s", 3, says="--retry"),
+        Case(set_timers({"--retry": "0s"}), 3, says="--retry"),
     ),
     "--clock-ratio": demand_timer("--clock-ratio", "4", "0.5"),
     "--step-down": Demand(
