@@ -97,14 +97,14 @@ def serve_cluster(folder, servers):
     return {"pid": str(servers.enter_context(served(folder)).process.pid)}
 
 
-def cluster(code, options, says=""):
+def cluster(code, options, says="", kubeconfig="kubeconfig"):
     files = {
         "scaling.yaml": clusters.SCALING,
         "older.yaml": clusters.SCALING + 'release: "1.34"',
         "newer.yaml": clusters.SCALING + 'release: "1.35"',
         "wrong.yaml": clusters.SCALING + 'invariants:\n  none: objects("pods").size() == 0',
     }
-    line = f"conform cluster --kubeconfig kubeconfig --no-shrink {options}"
+    line = f"conform cluster --kubeconfig {kubeconfig} --no-shrink {options}"
     return Case(line, code, files, says, serve_cluster)
 
 
@@ -119,7 +119,9 @@ def refuse_cluster(options, says):
 SCALES = cluster(0, "scaling.yaml")
 CLUSTER = {
     "plans": slow(SCALES, cluster(1, "wrong.yaml"), refuse_cluster("deploymnet", "deploymnet")),
-    "--kubeconfig": slow(SCALES, cluster(3, "scaling.yaml --kubeconfig scaling.yaml"), refuse_cluster("job", "absent")),
+    "--kubeconfig": slow(
+        SCALES, cluster(3, "scaling.yaml", "scaling.yaml", kubeconfig="scaling.yaml"), refuse_cluster("job", "absent")
+    ),
     "--context": slow(SCALES, cluster(3, "scaling.yaml --context other", "other"), refuse_cluster("--context ''", "--context")),
     "--generate": slow(
         cluster(0, "--generate 1 --family replica-set", "1 plan"),
@@ -167,9 +169,9 @@ def serve_api(folder, servers):
     return {"pid": str(server.process.pid)}
 
 
-def context(code, options="", says=""):
+def context(code, options="", says="", kubeconfig="kubeconfig"):
     secret = {"secret.yaml": "{apiVersion: v1, kind: Secret, type: kubernetes.io/tls}"}
-    line = f"conform apiserver --kubeconfig kubeconfig --context kubeproof --no-races --duration 0 --seed 1 {options}"
+    line = f"conform apiserver --kubeconfig {kubeconfig} --context kubeproof --no-races --duration 0 --seed 1 {options}"
     return Case(line, code, secret, says, serve_api)
 
 
@@ -197,7 +199,9 @@ APISERVER = {
         SERVES._replace(command=SERVES.command.replace("kubeconfig --context kubeproof", "front --context front"), exit=1),
         refuse("apiserver --context ''", "--context"),
     ),
-    "--kubeconfig": slow(SERVES, context(3, "--kubeconfig absent", "absent"), refuse("apiserver --kubeconfig a", "--kubeconfig")),
+    "--kubeconfig": slow(
+        SERVES, context(3, "", "absent", kubeconfig="absent"), refuse("apiserver --kubeconfig a", "--kubeconfig")
+    ),
     "--resource": slow(
         SERVES, context(3, "--resource configmpas", "configmpas"), refuse("apiserver --resource Pod", "--resource")
     ),
