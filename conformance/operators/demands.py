@@ -14,7 +14,6 @@ from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.place import Place
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
-from kubeproof.impl.node.images import name_of
 
 if TYPE_CHECKING:
     from kubeproof.conformance.operators.harness.inputs import Fault
@@ -69,6 +68,8 @@ def collect_images(objects: Iterable[Object | None]) -> frozenset[str]:
 
 def account_for_images(plan: Plan, written: Collection[str], options: Options) -> Account:
     """Return the demands of a plan's `images`, and those that match an image of its setup or of a pod that a test has written."""
+    from kubeproof.impl.node.images import name_of  # The help of the command imports this module, and must load no engine.
+
     images = collect_images(manifest.value for manifest in plan.setup).union(written)
     account = Account()
     for rule in plan.images:

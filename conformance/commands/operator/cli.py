@@ -129,8 +129,6 @@ def operator(groups: tuple[str, ...], execution: Execution, report: Report, **va
         if options.only or options.replay:  # They select among the tests that the configuration asks for.
             waived = {PAIRS, UPGRADE}.difference(list_campaign_demands(configure_campaign(options, execution)))
         given = {name: getattr(options, name) for name, value in values.items() if value not in (None, ()) and value is not False}
-        if click.get_current_context().params["faults"] == 1:
-            given |= {"pairs": False, "faults": 1}
         options = structs.replace(_find_entry(options.plan, project.operators if project else ()), **given)
     release = project.release if project else read_configured_release([options.plan])
     return report.run_all(*make_jobs(options, execution, release, waived))

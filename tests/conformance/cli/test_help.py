@@ -21,6 +21,7 @@ from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.record.etcd.faults import FAULTS as RECORDED_FAULTS
+from kubeproof.conformance.run.failures import SEARCH, name_failure
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
 from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
@@ -172,7 +173,8 @@ def test_a_typo_gets_a_suggestion(topic):
 
 def test_the_help_of_a_failover_explains_each_fault_and_workload():
     text = run("explore failover --help").rpartition("--set fault=NAME:")[2]
-    assert all(name in text for key in ("fault", "workload") for name in failover.choices[key])
+    faults = [name_failure(SEARCH, id_) for id_ in failover.choices["fault"]]
+    assert all(name in text for name in (*faults, *failover.choices["workload"]))
 
 
 def test_the_list_of_scenarios_is_searched():
