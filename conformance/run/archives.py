@@ -98,16 +98,9 @@ class _Copy:
 
     def fill(self, size: int) -> None:
         """Copy the stream up to this size, or to its end or its first damage."""
-        self.file.seek(0, os.SEEK_END)
         try:
             while self.size < size and (block := next(self._blocks, None)) is not None:
-                before = self.content.size
-                self.content.add(block)
-                self.size += len(block)
-                if self.content.size > before:
-                    self.file.write(block)
-                else:  # Padding becomes a hole in the file, or else a tiny archive could fill the disk.
-                    self.file.seek(self.file.truncate(self.size))
+                self._append(block)
                 if self.size > MAX_BYTES:
                     raise _refuse(f"{MAX_BYTES / 2**30:g} GiB when unpacked")
         except TooLarge:
@@ -115,6 +108,16 @@ class _Copy:
         except Damaged as error:
             self.damage = str(error)
         self.file.flush()
+
+    def _append(self, block: bytes) -> None:
+        """Leave holes for the zeros at both ends. They may not count for the ratio, so a tiny archive could fill the disk."""
+        if block != bytes(len(block)):  # This is far quicker than `strip`.
+            rest = block.lstrip(b"\0")
+            self.file.seek(self.size + len(block) - len(rest))
+            self.file.write(rest.rstrip(b"\0"))
+        self.size += len(block)
+        self.file.truncate(self.size)
+        self.content.add(block)
 
     def read(self, size: int) -> bytes:
         if not 0 <= size <= _MAX_READ_BYTES:  # tarfile reads an extended header into memory, whatever size it claims.
