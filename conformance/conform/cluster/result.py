@@ -8,6 +8,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -31,6 +32,8 @@ from kubeproof.conformance.conform.cluster.watches import Watches
 from kubeproof.conformance.conform.generated.plan import demand_family
 from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.whole.checking import join_plans
+from kubeproof.conformance.operators.demands import account_for_images, collect_images
+from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import print_leftovers
 from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
@@ -231,6 +234,7 @@ def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> 
         for case in agenda.cases:
             problem = f"the plan {case.name} has not run to its end, since it needs {campaign.skipped.get(case.name)}"
             account.demands.append(Demand(DemandKind.FILE, case.name, problem, "provide that, or omit the plan"))
+            account.demands += _list_unused_images(case, campaign.played)
     account.demands += map(demand_family, agenda.families)
     account.demands += map(demand_effect, agenda.failovers)
     if target.scheduler != DEFAULT_SCHEDULER:
@@ -239,6 +243,15 @@ def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> 
         if SCHEDULER not in campaign.absent:
             account.used.add(account.demands[-1])
     return account
+
+
+def _list_unused_images(case: Case, played: Sequence[Played]) -> list[Demand]:
+    """Return the patterns in a plan's `images` that match none of its pods, if it has run to its end."""
+    runs = [run for run in played if run.case.name == case.name and run.is_complete]
+    objects = [args.get("object") for run in runs for action, args in run.lines if action == "watch"]
+    account = account_for_images(case.plan, collect_images(objects), Options())
+    unused = [demand for demand in account.demands if runs and demand not in account.used]
+    return [replace(demand, problem=f"{case.name}: {demand.problem}") for demand in unused]
 
 
 def _list_requested(agenda: Agenda, target: Target) -> Sequence[Case]:

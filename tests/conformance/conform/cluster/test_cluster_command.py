@@ -79,6 +79,15 @@ def test_a_later_write_hides_no_write_that_a_failover_has_lost():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("pattern", "verdict"), [("web", "holds"), ("wbe", "unknown")])
+def test_a_pattern_of_images_must_match_a_pod(pattern, verdict):
+    Path("images.yaml").write_text(f"{SCALING}images: [{pattern}=runs]")
+    with serving():
+        tested = conform("images.yaml")
+    assert (tested.verdict, "has the pattern wbe" in tested.text) == (verdict, verdict == "unknown")
+
+
+@pytest.mark.slow
 def test_a_write_that_a_failover_has_lost_is_in_the_run():
     with serving(lose_the_first_mark):
         tested = conform(failovers={"restore": "true"}, rounds=1)
