@@ -536,7 +536,10 @@ class Campaign(ABC):
         self.ledger.mark_passed(entry, passed)
         # A test with a gap of its own runs again in a resumed campaign, which would otherwise lose that gap.
         known = self._served_webhooks.union(*(sample.unserved_webhooks for sample in self.samples))
-        if not record.gaps and known.issuperset(record.unserved_webhooks):
+        # So does one that alone may have used a stub or a pattern of `images`.
+        has_further_stubs = record.dialled_stubs.difference(*(sample.dialled_stubs for sample in self.samples))
+        has_further_images = record.images.difference(*(sample.images for sample in self.samples))
+        if not (record.gaps or has_further_stubs or has_further_images) and known.issuperset(record.unserved_webhooks):
             self._kept.add(str(entry.case), passed)
 
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:

@@ -1,4 +1,4 @@
-"""What tests/demands has no place for: a stub that nothing dials, and a selection among the tests of a configuration."""
+"""What tests/demands has no place for: a stub that nothing dials, further refusals, and a selection among tests."""
 
 import json
 import sys
@@ -8,10 +8,12 @@ import pytest
 from kubeproof.conformance.operators.demands import account_for_images
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import parse_plan
+from kubeproof.conformance.run.limits import LimitReached
 from tests.attacks.inputs import run_once_without_faults
 from tests.commands import run
 from tests.conformance.operators.harness import widgets
 from tests.conformance.operators.harness.test_pod import needs_namespaces
+from tests.conformance.operators.test_campaign import KILL, Run, command, scripted  # noqa: F401 (a fixture)
 
 QUICK = ["operator", "plan.yaml", "--replay", "no fault", "--patience", "0.3", "--jobs", "1"]
 
@@ -40,6 +42,34 @@ def test_a_selection_of_tests_need_not_use_each_image(pattern, replay, is_unmet)
     plan = parse_plan({"images": [f"{pattern}=fails"], "steps": [{"wait": 1}]}, "plan")
     account = account_for_images(plan, ["shop/web:1"], Options(replay=replay))
     assert bool({*account.demands} - account.used) == is_unmet
+
+
+@pytest.mark.parametrize(
+    ("line", "refusal"),
+    [
+        ("operator plan.yaml --service-account= -- true", "--service-account: expected a name, got an empty one"),
+        ("operator plan.yaml --replay= -- true", "--replay: expected a name, got an empty one"),
+        ("conform scheduler binding --custom-controller job-controller -- true", "--custom-controller: "),
+        ("conform apiserver --store=", "--store: expected a value, got an empty one"),
+    ],
+)
+def test_a_value_that_would_select_nothing_is_refused(folder, line, refusal):
+    done = run(line.split(), folder)
+    assert done.returncode == 3
+    assert refusal in done.stdout + done.stderr
+
+
+def test_an_image_that_only_one_test_has_outlasts_an_interruption(scripted):  # noqa: F811
+    def script(name, *_):
+        if runs[KILL] and not is_resumed:
+            raise LimitReached("time limit of 9 s reached")
+        return Run(more={"images": frozenset({"repair:1"})}) if name == KILL else None
+
+    runs = scripted(script, "images: [repair=fails]\n")
+    is_resumed = False
+    assert command("operator", "plan.yaml", "--", "manager")[0] == 2
+    is_resumed = True
+    assert command("operator", "plan.yaml", "--resume", "--", "manager")[0] == 0
 
 
 def test_the_command_line_may_select_among_the_tests_of_an_entry(folder):
