@@ -90,13 +90,11 @@ def test_bad_options_are_rejected(arguments, expected, tmp_path):
 @pytest.mark.usefixtures("raced_forms")
 def test_the_reference_holds_and_is_left_as_it_was(server, tmp_path):
     before = list_objects(server)
-    result = conform_here(
-        *name_context(server), "--duration", 0, "--custom-fault", f"mine=touch {tmp_path}/ran", "--out", tmp_path
-    )
+    pause = f"mine=kill -STOP {server.process.pid} && sleep 2 && kill -CONT {server.process.pid}"
+    result = conform_here(*name_context(server), "--duration", 0, "--custom-fault", pause, "--out", tmp_path)
     assert result["verdict"] == "holds", result["message"]
     assert all(row["comparisons"] for row in result["guarantees"])
     assert result["faults"] == ["mine"]
-    assert (tmp_path / "ran").exists()
     assert list_objects(server) == before
     assert check(str(tmp_path / "configmaps.ndjson"))["watch_reliable"] == "holds"
 
