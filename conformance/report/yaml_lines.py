@@ -85,7 +85,7 @@ def _read_again(file: str) -> str:
             text += chunk
             if len(text) > FILE_BYTES_MAX:
                 return ""
-        return text.decode("utf-8-sig")
+        return text.decode()
     return ""
 
 

@@ -9,7 +9,6 @@ the line, the field and what was expected.
 
 from __future__ import annotations
 
-import codecs
 import os
 import re
 import select
@@ -28,6 +27,7 @@ import msgspec
 from msgspec import inspect
 
 from kubeproof.conformance.run.archives import OPEN_ARCHIVES, SIGNATURE_BYTES, Archive, is_archive
+from kubeproof.conformance.run.encoding import transcode_to_utf8
 from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.machine import record_failed_read
@@ -42,19 +42,8 @@ MAX_TEXT_BYTES = 1 << 28
 # The time after which a named pipe without a writer counts as empty, and the interval of checking the limits while waiting.
 WRITER_PATIENCE_S = 5.0
 _POLL_MS = 100
-# How JSON Lines, and the JSON and YAML of kubectl begin.
-_BEGINNINGS = ('{"', "{\n", "{\r", "ap")
-# The first bytes of text in encodings other than UTF-8.
-_ENCODINGS = (
-    (codecs.BOM_UTF32_LE, "utf-32-le"),
-    (codecs.BOM_UTF32_BE, "utf-32-be"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-    *[(begin.encode(encoding), encoding) for begin in _BEGINNINGS for encoding in ("utf-16-le", "utf-16-be")],
-)
 _BETWEEN_OBJECTS = re.compile(rb"\}\n\{")
 """Finding them is several times as fast as counting, which is slow for short texts."""
-_RETURN_AFTER_OBJECT = re.compile(rb"\}\r+[^\r\n]")
 _NOT_JSON = (msgspec.DecodeError, UnicodeDecodeError)
 
 Decoded = TypeVar("Decoded")
@@ -66,8 +55,8 @@ Decoded = TypeVar("Decoded")
 def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
     """Yield the file's text in UTF-8, in blocks of whole lines. `-` is standard input.
 
-    Compressed files and other encodings are recognised by content. Raises InvalidInput if the file cannot be read or is
-    damaged, and LimitReached, even while it waits for data from a pipe.
+    Compression is recognised by content, and UTF-16 by its byte order mark. Raises InvalidInput if the file cannot be read or
+    is damaged, and LimitReached, even while it waits for data from a pipe.
     """
     limits = limits or Limits()
     yield from align_to_lines(read_chunks(path, limits), path, limits)
@@ -111,7 +100,7 @@ def read_chunks(path: str, limits: Limits) -> Iterator[bytes]:
     The path may lead into an archive. An archive with one file stands for that file, and any other raises SeveralFiles.
     """
     try:
-        yield from _convert_line_ends(_transcode_to_utf8(_unpack(path, open_archives_around(path, limits), limits)))
+        yield from transcode_to_utf8(_unpack(path, open_archives_around(path, limits), limits))
     except Damaged as error:
         raise InvalidInput(path, None, str(error)) from error
     except (OSError, ValueError) as error:
@@ -255,29 +244,6 @@ class _Source:
                 if taken:
                     return taken
         return b""
-
-
-def _transcode_to_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """Yield the text in UTF-8, without its byte order mark."""
-    first = next(blocks, b"")
-    while len(first) < 4 and (more := next(blocks, b"")):
-        first += more
-    blocks = chain((first,), blocks)
-    for begin, encoding in _ENCODINGS:
-        if first.startswith(begin):
-            decoder = codecs.getincrementaldecoder(encoding)()
-            blocks = (decoder.decode(block).encode() for block in blocks)
-            break
-    yield next(blocks, b"").removeprefix(codecs.BOM_UTF8)
-    yield from blocks
-
-
-def _convert_line_ends(blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """Yield the text with newlines, if it starts with objects that only carriage returns separate."""
-    first = next(blocks, b"")
-    has_only_returns = first.find(b"\n", 0, -1) < 0 and b"\0" not in first and _RETURN_AFTER_OBJECT.search(first)
-    for block in chain((first,), blocks):
-        yield block.replace(b"\r", b"\n") if has_only_returns else block
 
 
 def measure_nesting(value: object) -> int:

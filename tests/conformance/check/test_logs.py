@@ -108,7 +108,7 @@ PACKED: dict[str, Callable[[bytes], bytes]] = {
     "zip": in_zip("trace.ndjson"),
     "gzip in zip": lambda data: in_zip("trace.ndjson.gz")(gzip.compress(data)),
 }
-ENCODINGS = ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32"]
+ENCODINGS = ["utf-8", "utf-16-le", "utf-16-be"]
 
 
 @pytest.fixture(params=[run_lines, trace_lines], ids=["run", "etcd-raft"])
@@ -181,8 +181,8 @@ def test_archives_that_are_not_one_recording(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
-def test_encodings(tmp_path: Path, encoding: str, good: Lines) -> None:
-    text = b"".join(good).decode().replace("\n", "\r\n")
+def test_the_byte_order_mark_tells_the_encoding(tmp_path: Path, encoding: str, good: Lines) -> None:
+    text = "\ufeff" + b"".join(good).decode().replace("\n", "\r\n")
     assert check_bytes(tmp_path, text.encode(encoding)).details["events"] == 200
 
 

@@ -170,10 +170,11 @@ def test_a_long_report_with_a_misnamed_key_leaves_the_fast_path(tmp_path):
     assert [(key.key, key.line, key.nearest) for key in unread.list_suspects()] == [("count", 3, "Count")]
 
 
-def test_lines_may_end_with_carriage_returns(tmp_path):
+def test_a_carriage_return_alone_ends_no_line(tmp_path):
     (tmp_path / "trace").write_bytes(FACTS.replace("\n", "\r").encode())
     result = check_file(str(tmp_path / "trace"), None, Limits())
-    assert (result.verdict, result.details.events) == ("holds", 10)
+    assert result.verdict == "invalid"
+    assert "end each with a newline" in result.message
 
 
 @pytest.mark.parametrize(

@@ -90,6 +90,13 @@ def test_a_byte_order_mark_is_passed_over(tmp_path: Path, pack: type[bytes]) -> 
     assert list(read_blocks(written(tmp_path, pack(b"\xef\xbb\xbf{}\n")))) == [b"{}\n"]
 
 
+@pytest.mark.parametrize(
+    ("start", "encoding"), [("", "utf-16-le"), ("", "utf-16-be"), ("\ufeff", "utf-32-le"), ("\ufeff", "utf-32-be")]
+)
+def test_other_wide_encodings_are_refused(tmp_path: Path, start: str, encoding: str) -> None:
+    assert "expected text in UTF-8, or all of it in UTF-16" in problem(tmp_path, (start + TEXT.decode()).encode(encoding))
+
+
 @pytest.mark.usefixtures("small_blocks")
 def test_a_line_without_end_is_refused_with_its_number(tmp_path: Path) -> None:
     assert problem(tmp_path, b"a\nb\n" + b"x" * 1000).endswith("file:3: expected lines of at most 256 bytes")

@@ -221,7 +221,6 @@ def test_a_process_goes_on_in_its_next_file(tmp_path, form):
         lambda log: log.replace("\n", "\nI1222 18:30" + "\0" * 99),
         lambda log: log.replace("\n", "\r"),
         lambda log: log.replace("\n", "\r\n").encode("utf-16"),
-        lambda log: log.encode("utf-16-le"),
         lambda log: log.encode("utf-8-sig"),
         lambda log: log.replace("\n", " " + "x" * 20_000 + "\n"),
     ],
@@ -229,6 +228,14 @@ def test_a_process_goes_on_in_its_next_file(tmp_path, form):
 def test_zeros_encodings_and_long_lines(tmp_path, damage):
     result = check(tmp_path, {f"{pod}/scheduler.log": damage(text(own)) for pod, own in handover().items()})
     assert re.match(TWO_LEADERS, result.message)
+
+
+def test_a_log_to_which_utf_16_was_appended_is_named(tmp_path):
+    files = {f"{pod}/scheduler.log": text(own).encode() for pod, own in handover().items()}
+    files["cp-a/scheduler.log"] += text([(60, FAILS)]).encode("utf-16-le")
+    result = check(tmp_path, files)
+    assert result.verdict == "unknown"
+    assert re.search(r"cp-a/scheduler\.log: .* UTF-16 after a byte order mark", result.message)
 
 
 def test_a_file_is_read_from_its_title_on(tmp_path):

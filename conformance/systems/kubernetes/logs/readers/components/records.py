@@ -38,7 +38,6 @@ _HAS_RECORDS = re.compile(rb'^\[ ?[\[{"]|": ?\[ ?[\[{]|\} ?\{ ?"')
 _COLUMN = re.compile(r"[^\W\d][\w .@/\[\]()-]{0,127}|@[\w.]{1,127}|")
 _JOURNAL_START = re.compile(r"__CURSOR=|\S{1,8} \d{4}-\d\d-\d\d \S{8,15} \S{1,8} \[s=")
 _BREAK = re.compile(rb"\0+|\r")
-_LONE_ZERO = re.compile(rb"(?<!\0)\0(?!\0)")
 _WITH_ZONE = (b'time="2', b'"ts":"2', b"\n20")
 """How logrus, etcd and zap's console start a time, which has a zone."""
 _OF_THE_RUNTIME = (b"panic: ", b"fatal error: ", b"Error: ")
@@ -67,8 +66,7 @@ def _number_lines(chunks: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
     number = 1
     for chunk in chunks:
         if not chunk.isspace():
-            # PowerShell appends in UTF-16 to a file of any encoding.
-            yield number, _LONE_ZERO.sub(b"", chunk) if b"\0" in chunk else chunk
+            yield number, chunk
         number += count_newlines(chunk)
 
 
