@@ -1,7 +1,7 @@
 """Finds the line of a key in a TOML file, so that an error in kubeproof.toml can name it.
 
-tomllib returns no positions, and a search for the key's text would find it in other tables and in comments. So this bisects for
-the shortest start of the file in which tomllib finds the key.
+Neither tomllib nor tomlkit returns positions, and a search for the key's text would find it in other tables and in comments. So
+this bisects for the shortest start of the file in which tomllib finds the key.
 """
 
 from __future__ import annotations

@@ -32,17 +32,16 @@ AFTER = """\
 
 # Ticket 1.
 'b' = 'a # in a text'  # until May
-"c" = "new"
 # ticket 2
 absent = [
     # not yet
     "y",  # ticket 3
-    "w",
     # Ticket 4.
     "z",
-    # end
-]
+    "w",
+]  # end
 # The last line.
+c = "new"
 """
 
 
@@ -54,17 +53,23 @@ def test_an_update_keeps_comments_and_line_ends(newline):
     assert after == "\ufeff" + AFTER.replace("\n", newline)
 
 
-def test_without_edits_of_the_user_updates_give_the_same_text_as_a_new_file():
+def test_the_comments_of_a_removed_list_stay():
+    assert update_text(BEFORE, {}, {"absent"}, {}).endswith("# not yet\n# ticket 3\n# Ticket 4.\n# end\n# The last line.\n")
+
+
+def test_updates_give_valid_toml_and_leave_no_line_of_a_removed_entry():
     random = Random(1)
-    names = ["a", 'b "#"', "c ]", "d\\", "e\x7f", "é\n"]
+    names = ["a", 'b "#"', "c ]", "d\\", "e\x7f\x1b", "é\n"]
     text = ""
     for _ in range(100):
         reasons = {name: name for name in random.sample(names, random.randrange(5))}
         lists = {"absent": sorted(random.sample(names, random.randrange(5)))}
         present = tomllib.loads(text).keys() - lists.keys()
         text = update_text(text, {key: key for key in reasons.keys() - present}, present - reasons.keys(), lists)
-        assert tomllib.loads(text) == reasons | lists
-        assert text == update_text("", reasons, (), lists)
+        written = tomllib.loads(text)
+        written["absent"].sort()
+        assert written == reasons | lists
+        assert "\n\n" not in text
         assert text.startswith(f"{HEADING}\n")
 
 

@@ -21,7 +21,17 @@ from kubeproof.conformance.cli import main
 atexit.register(lambda: print(*sys.modules, file=sys.stderr))
 main()
 """
-NEVER = {"numpy", "numba", "z3", "rich", "pathspec", "http.client", "kubeproof.models", "kubeproof.impl.apiserver.cel.checker"}
+NEVER = {
+    "numpy",
+    "numba",
+    "z3",
+    "rich",
+    "pathspec",
+    "tomlkit",
+    "http.client",
+    "kubeproof.models",
+    "kubeproof.impl.apiserver.cel.checker",
+}
 FOREIGN = {
     "manifests": {f"{K}.logs", f"{K}.model", "kubeproof.conformance.failover", "kubeproof.impl.raft"},
     "check": {
