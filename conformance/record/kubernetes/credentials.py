@@ -105,7 +105,7 @@ def _run_plugin(plugin: Exec, cluster: Cluster) -> bytes:
                 [plugin.command, *plugin.args],
                 leaves_children=True,  # such as a browser, or a tunnel to the server
                 executable=shutil.which(plugin.command),  # Go searches its own PATH, and not the one in `env`.
-                env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"), default=str)},
+                env=os.environ | variables | {"KUBERNETES_EXEC_INFO": json.dumps(request, separators=(",", ":"))},
                 stdin=STDIN if is_interactive else subprocess.DEVNULL,
                 stdout=subprocess.PIPE,
             ) as process,

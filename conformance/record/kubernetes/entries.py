@@ -6,17 +6,18 @@ to the file that contains them. kubeconfig.py turns the cluster and user of a co
 
 from __future__ import annotations
 
+import json
 import os
 from base64 import b64decode
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeVar
 
 import msgspec
-import yaml
 from msgspec import Struct
 
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import convert_to_json
 
 BYTES_MAX = 4 << 20
 PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
@@ -104,13 +105,6 @@ def read_pem(data: str, path: str) -> bytes:
     raise ValueError(f"{path} is empty")
 
 
-class _Loader(yaml.SafeLoader):
-    """A YAML loader that keeps dates as strings, as kubectl does."""
-
-
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value)
-
-
 @dataclass
 class Kubeconfig:
     """The entries of several files. Each is checked only when it is used, so that a stale one does no harm."""
@@ -126,7 +120,7 @@ class Kubeconfig:
 
     def merge(self, path: str) -> None:
         """Add the entries of a file, except those that an earlier file has defined."""
-        document = msgspec.convert(yaml.load(read_small(path, BYTES_MAX), _Loader) or {}, dict)
+        document = msgspec.convert(json.loads(convert_to_json(read_small(path, BYTES_MAX))) or {}, dict)
         folder = os.path.dirname(os.path.abspath(path))
         self.current_context = self.current_context or str(document.get("current-context") or "")
         for section in ("context", "cluster", "user"):

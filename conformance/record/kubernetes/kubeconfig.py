@@ -3,6 +3,10 @@
 `read_kubeconfig` finds the files and selects the context, or falls back to the service account inside a pod. It returns an
 `Access`, from which client.py gets the URL, headers, TLS context and proxy. A recording can outlast a token, so `Access`
 reloads the credentials when necessary. Any mistake in the files becomes a one-line error.
+
+The official client (kubernetes 37) cannot replace this. It ignores `as`, so requests would have the rights of the administrator,
+and it sends the newline of a `tokenFile` as part of the token. It also writes private keys to temporary files, which a kill
+leaves behind, and takes four times as long to import.
 """
 
 from __future__ import annotations
@@ -20,7 +24,6 @@ from typing import NamedTuple
 from urllib.parse import quote, urlsplit
 
 import msgspec
-import yaml
 
 from kubeproof.conformance.record.kubernetes.credentials import Credentials, load_credentials
 from kubeproof.conformance.record.kubernetes.entries import Cluster, Kubeconfig, User
@@ -28,6 +31,7 @@ from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
 from kubeproof.conformance.record.kubernetes.tls import create_context
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml
 
 OPTION = "--kubeconfig"
 IN_CLUSTER = "in-cluster"
@@ -189,9 +193,9 @@ def _report_config_errors(source: str) -> Iterator[None]:
         problem = f"{error.filename or source}: cannot be read: {error.strerror or error}"
     except RecursionError:
         problem = f"{source}: expected a kubeconfig, got too deeply nested values"
-    except yaml.MarkedYAMLError as error:  # its text quotes the line, which may have a token
-        problem = f"{source}:{error.problem_mark.line + 1 if error.problem_mark else 1}: expected YAML: {error.problem}"
-    except (yaml.YAMLError, msgspec.ValidationError, binascii.Error) as error:
+    except NotYaml as error:
+        problem = f"{source}:{error.line or 1}: expected YAML: {error.problem}"
+    except (msgspec.ValidationError, binascii.Error) as error:
         problem = f"{source}: expected a kubeconfig: {error}"
     except ValueError as error:
         problem = f"{source}: {error}"
