@@ -2,6 +2,8 @@
 
 `kubeproof serve` uses it for watches (application.py) and for `kubectl exec` (remote_command.py). It does the handshake, sends
 unfragmented messages and responds to pings. The client's messages are discarded.
+
+wsproto would add 20 ms to the start of the server. It replaces only 16 lines here, and loading it on demand takes as many.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 gRPC sends all calls over one HTTP/2 connection, so a TCP proxy could only disturb them together. This one reads the frames
 (RFC 9113), and can hold those of the watches, or of a single call, while the others pass. It never reorders headers, whose
 compression has a state. So it needs no more of HTTP/2 than the frame header, and works with any store that has etcd's API.
+hyperframe would replace only the line that reads that header, and it rejects frames that a proxy has to pass on.
 """
 
 from __future__ import annotations
