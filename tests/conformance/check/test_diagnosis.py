@@ -98,8 +98,16 @@ def test_the_incident_gets_only_the_time_that_the_check_has_left():
     assert late.problems[0].sentence == early.problems[0].sentence
 
 
-@pytest.mark.parametrize("value", ["map[pw:hunter2]", "&Login{Pw:hunter2}", "map[a:[b] pw:hunter2", "u:hunter2@tcp(db)/k"])
-def test_the_page_and_the_cause_hide_what_a_quote_hides(tmp_path, value):
+@pytest.mark.parametrize(
+    ("value", "shown"),
+    [
+        ("map[pw:hunter2]", "..."),
+        ("&Login{Pw:hunter2}", "..."),
+        ("map[a:[b] pw:hunter2", "..."),
+        ("u:hunter2@tcp(db)/k", "u:<hidden 1>@tcp(db)/k:"),
+    ],
+)
+def test_the_page_and_the_cause_hide_what_a_quote_hides(tmp_path, value, shown):
     (tmp_path / "kube-scheduler.log").write_text(
         "I0102 03:04:00.000000 1 leaderelection.go:1] successfully acquired lease kube-system/kube-scheduler\n"
         f"I0102 03:04:20.000000 1 leaderelection.go:1] failed to renew lease kube-system/kube-scheduler: bad login {value}"
@@ -107,7 +115,7 @@ def test_the_page_and_the_cause_hide_what_a_quote_hides(tmp_path, value):
     )
     result = check(tmp_path / "kube-scheduler.log")
     axis = build_time_axis(result)
-    assert "... connection refused" in str(axis["lanes"])
+    assert f"{shown} connection refused" in str(axis["lanes"])
     assert "bad login" in str(axis["texts"])
     assert "hunter2" not in f"{axis} {format_result(result, is_verbose=True)}"
 
