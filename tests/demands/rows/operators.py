@@ -98,6 +98,7 @@ ROWS = {
         operator(0, "--pairs --only '^kill-after 1[^+]*a-1 #1($| . kill-after)'", "of faults, the closest first"),
         operator(2, f"--pairs {NO_FAULT}", "--pairs asks for two faults"),
     ),
+    "kubeproof.toml operators.faults": SameAs("operator --pairs"),
     "operator --upgrade-from": slow(
         operator(3, "--only '^upgrade 1$'", "no test matches"),
         operator(0, f"--only '^upgrade 1$' --upgrade-from {shlex.quote(COMMAND)}"),
