@@ -44,6 +44,8 @@ OUTAGES = {
 FAULTS = (*OUTAGES, "leader")
 CALM_S = 3.0
 """Each round starts with this time without a fault, in which a stream gets congested and short leases expire."""
+TRANSFER_ATTEMPTS = 3
+"""A leader aborts a transfer if its successor does not catch up within an election timeout, as happens on a busy machine."""
 
 Step = tuple[str, Moment | None]
 """A fault, and its moment unless it comes at a random time."""
@@ -121,9 +123,16 @@ class Injector:
         """Whether each attempt at the fault `leader` has failed. No other fault can fail to take place."""
         return bool(self._transfers) and all(self._transfers)
 
+    def await_leader(self) -> Member | None:
+        """Return the leader, after the election if one is under way."""
+        if leader := self._cluster.find_leader():
+            return leader
+        self._load.read_at(self._load.members.all, START_S)
+        return self._cluster.find_leader()
+
     def _take_away(self, outage: Outage, moment: Moment | None, random: Random) -> list[Endpoint]:
         load = self._load
-        member = self._await_leader() if moment and moment.is_for_leader else random.choice(self._cluster.members)
+        member = self.await_leader() if moment and moment.is_for_leader else random.choice(self._cluster.members)
         is_target = member is not None
         member = member or self._cluster.members[0]
         endpoint = next(endpoint for endpoint in load.members.all if endpoint.name == member.name)
@@ -141,12 +150,6 @@ class Injector:
                 load.log.write(outage.return_action, member.name)
                 outage.end(member)
                 return load.read_at([endpoint], START_S)
-
-    def _await_leader(self) -> Member | None:
-        if leader := self._cluster.find_leader():
-            return leader
-        self._load.read_at(self._load.members.all, START_S)  # An election is under way.
-        return self._cluster.find_leader()
 
     @contextmanager
     def _record(self, action: str, member: Member, moment: Moment | None, offset: int, *, is_reached: bool) -> Iterator[None]:
@@ -169,7 +172,14 @@ class Injector:
             return "it needs at least two members"
         if parse_release(self._cluster.version) < (3, 3):
             return "it needs etcd 3.3 or later"
-        leader = self._await_leader()
+        for _ in range(TRANSFER_ATTEMPTS):
+            failure = self._request_transfer(random)
+            if not failure:
+                break
+        return failure
+
+    def _request_transfer(self, random: Random) -> str:
+        leader = self.await_leader()
         if leader is None:
             return "no member was the leader"
         successor = random.choice([member for member in self._cluster.members if member is not leader])

@@ -42,7 +42,7 @@ BURST_S = 1.0
 LINGER_S = 0.5
 """How long a member may take to acknowledge a write that has failed. A correct one never does."""
 OUTRUN_S = 90.0
-"""The entries for a snapshot take a few seconds on a quiet machine, and can take more than 30 on a busy one."""
+"""How long the peers of an absent member may accept none of the entries for its snapshot."""
 ELECTION_S = 30.0
 SYNC_S = 0.25
 """A member looks at the watches that are behind every 100 ms."""
@@ -194,7 +194,9 @@ def _outrun(aim: Aim) -> None:
     while missing > 0 and time.monotonic() < deadline:
         if aim.process is None and aim.load.members.down.isdisjoint(aim.members):
             return  # A user's command decides when the member comes back.
-        missing -= aim.random.choice(peers).client.send_burst(absent, BURST).wait()
+        if accepted := aim.random.choice(peers).client.send_burst(absent, BURST).wait():
+            missing -= accepted
+            deadline = time.monotonic() + OUTRUN_S
         aim.load.sleep(0.02)
 
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 from itertools import cycle
 
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
-from kubeproof.conformance.record.etcd.load import Load
+from kubeproof.conformance.record.etcd.load import CATCH_UP_S, Load
 from kubeproof.conformance.record.etcd.traffic import SAFE_TTL_S, SHORT_TTL_S, parse_release
 from kubeproof.impl.etcd.requests import DefragmentRequest
 from kubeproof.impl.store.requests import DeleteRangeRequest
@@ -30,6 +30,8 @@ SYNC_S = 0.16
 """A member serves the watches that are behind every 100 ms."""
 BACKLOG = 8
 """So many defragmentations and so many writes keep a leader behind its followers."""
+GRANT_ATTEMPTS = 3
+"""A busy machine causes elections, and each drops the requests that are on their way to the leader."""
 
 
 def list_negative_revisions(server: str) -> tuple[int, ...]:
@@ -61,7 +63,8 @@ def watch_after_compaction(load: Load, server: str) -> None:
 @contextmanager
 def hold_extreme_leases(load: Load) -> Iterator[None]:
     """Hold leases with extreme ids during the block. A member responds to a revocation from its own state."""
-    granted = [lease for lease in EXTREME_LEASES if _grant(load, load.members.choose(), lease, SAFE_TTL_S)]
+    grants = zip(EXTREME_LEASES, cycle(load.members.all), strict=False)
+    granted = [lease for lease, member in grants if _grant(load, member, lease, SAFE_TTL_S)]
     yield
     for lease, member in zip(granted, cycle(load.members.list_up()), strict=False):
         load.send(member, "LeaseTimeToLive", {"ID": lease})
@@ -74,7 +77,7 @@ def renew_at_lagging_leader(load: Load, leader: Endpoint) -> None:
     A renewal does not go through the log, so the leader must first apply what is committed (etcd#13932). Defragmentations
     delay that, while the followers go on.
     """
-    followers = [member for member in load.members.list_up() if member != leader]
+    followers = [member for member in load.members.all if member != leader]
     absent = DeleteRangeRequest(f"{load.workload.claim_spare_key()}/absent".encode())
     for lease, follower in zip(FRESH_LEASES, cycle(followers), strict=False):
         defragmentations = leader.client.send_burst(DefragmentRequest(), BACKLOG)
@@ -102,14 +105,21 @@ def renew_at_expiry(load: Load, member: Endpoint) -> None:
 
 
 def _watch(load: Load, starts: Sequence[int]) -> None:
-    with load.watch(load.members.list_up()[:1], starts):
+    with load.watch(load.members.all[:1], starts) as watchers:
+        load.wait(lambda: all(watcher.has_started for watcher in watchers), CATCH_UP_S)
         load.sleep(SYNC_S)
 
 
-def _grant(load: Load, member: Endpoint | None, lease: int, ttl_s: int) -> bool:
-    if member is None or member in load.members.down:
-        return False
-    return bool(load.send(member, "LeaseGrant", {"ID": lease, "TTL": ttl_s}))
+def _grant(load: Load, member: Endpoint, lease: int, ttl_s: int) -> bool:
+    """Grant a lease at a member, and return whether that has succeeded."""
+    for attempt in range(GRANT_ATTEMPTS):
+        if member in load.members.down and load.read_at([member], CATCH_UP_S):
+            return False
+        if attempt:
+            load.send(member, "LeaseRevoke", {"ID": lease})  # The failed grant may have been applied.
+        if load.send(member, "LeaseGrant", {"ID": lease, "TTL": ttl_s}):
+            return True
+    return False
 
 
 def _sleep_until(due_s: float) -> None:

@@ -127,7 +127,7 @@ def _run_faults(cluster: Cluster, load: Load, plan: Plan, injector: Injector) ->
         load.start_clients(plan.clients, plan.operations)
         watch_before_compaction(load, cluster.version)
     with hold_extreme_leases(load):
-        if leader := cluster.find_leader():
+        if leader := injector.await_leader():
             endpoint = load.members.all[cluster.members.index(leader)]
             renew_at_lagging_leader(load, endpoint)
             renew_at_expiry(load, endpoint)

@@ -134,6 +134,10 @@ class Member:
                 with suppress(ProcessLookupError):
                     resource.prlimit(self.process.pid, resource.RLIMIT_FSIZE, (0, 0))
             yield
+        # On a busy machine, the process may not have got to its write yet.
+        deadline = time.monotonic() + STOP_S
+        while self.is_running and FILE_TOO_LARGE not in self.log.read(offset) and time.monotonic() < deadline:
+            time.sleep(0.02)
         self._kill_after(EXIT_S)
         self.was_ended |= FILE_TOO_LARGE in self.log.read(offset)
 

@@ -36,6 +36,8 @@ class Watcher:
         self.reached = max(1, workload.revision)  # Revision 1 is the empty store, which has no event to wait for.
         """The highest revision of an event or of a progress notification."""
         self.next_revision = workload.revision + 1
+        self.has_started = False
+        """Whether a member has confirmed one of its watches."""
         self._actor = actor
         self._members = members
         self._workload = workload
@@ -96,6 +98,7 @@ class Watcher:
 
     def _take(self, resp: JSON) -> None:
         self._log.write("watch_response", self._actor, resp=resp)
+        self.has_started |= bool(resp.get("created"))
         for event in resp.get("events", ()):
             self.next_revision = event["kv"].get("mod_revision", 0) + 1
         self.next_revision = max(self.next_revision, resp.get("compact_revision", 0))
