@@ -30,7 +30,7 @@ import pytest
 from kubeproof.conformance.nodes.catalogue import explain_not_installed
 from tests import commands
 from tests.blocks import read_block
-from tests.luck import repeat_after_bad_luck, require_running_members
+from tests.conformance.record.etcd import put_fixed_etcd_first
 from tests.timing import TIMEOUT_S
 
 ROOT = Path(__file__).parent.parent
@@ -101,15 +101,15 @@ def check_output(example: Example, output: str) -> None:
 
 
 @pytest.mark.long
-@repeat_after_bad_luck
 def test_example(page: Path, number: int, tmp_path: Path) -> None:
     example = read_examples(page)[number]
-    if "record etcd" in example.command and shutil.which("etcd") is None:
-        pytest.skip("no etcd is installed")
+    variables = environment(tmp_path)
+    if "record etcd" in example.command:
+        variables = put_fixed_etcd_first(variables, tmp_path / "bin")
     for node in re.findall(r"--node (\S+)", example.command):
         if why := explain_not_installed(node):
             pytest.skip(why)
-    run(example, ROOT, environment(tmp_path))
+    run(example, ROOT, variables)
 
 
 def run(example: Example, folder: Path, variables: dict[str, str]) -> None:
@@ -127,7 +127,6 @@ def run(example: Example, folder: Path, variables: dict[str, str]) -> None:
             check=False,
         )
     output = done.stdout + PROGRESS.sub("", done.stderr)
-    require_running_members(output)
     assert done.returncode == example.exit_code, output
     check_output(example, output)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import sys
 from collections import Counter
-from itertools import takewhile
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -19,13 +18,12 @@ from kubeproof.conformance.record.etcd.edges import Edges, Revisions
 from kubeproof.conformance.record.etcd.faults import choose_moments, plan_round
 from kubeproof.conformance.record.etcd.moments import MOMENTS, Aim, Moment, Need, select_moments
 from kubeproof.conformance.record.etcd.record import Plan
-from kubeproof.conformance.record.etcd.server import read_etcd_version, select_flags
+from kubeproof.conformance.record.etcd.server import select_flags
 from kubeproof.conformance.record.etcd.traffic import TimedTraffic
 from kubeproof.conformance.record.etcd.watcher import mark_cancellation
 from kubeproof.conformance.record.etcd.workload import SPARE_KEY, WRITES
 from tests import commands
-from tests.conformance.record.etcd import BINARY, needs_etcd
-from tests.luck import BadLuck, repeat_after_bad_luck, require_running_members
+from tests.conformance.record.etcd import make_clients_patient, require_fixed_etcd
 
 pytestmark = pytest.mark.xdist_group("processes")
 
@@ -122,10 +120,11 @@ def test_each_compaction_is_watched_once_and_no_watch_starts_before_the_recordin
 
 
 def record_at(chosen: list[Moment], plan: Plan, path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, list[dict[str, Any]]]:
-    """Return the summary and the events of a recording that tries each of these moments once. Raises BadLuck."""
+    """Return the summary and the events of a recording that tries each of these moments once."""
     monkeypatch.setattr(moments, "MOMENTS", [moment._replace(tries=1) for moment in chosen])
-    summary = record(BINARY, plan, "run", None, str(path))
-    require_running_members(summary.text)
+    summary = record(require_fixed_etcd(), plan, "run", None, str(path))
+    assert summary.as_expected, summary.text
+    assert summary.is_complete, summary.text
     return summary.text, [json.loads(line) for line in path.read_text().splitlines()[1:]]
 
 
@@ -134,50 +133,47 @@ def list_moments(events: list[dict[str, Any]], action: str) -> list[str]:
 
 
 @pytest.mark.long
-@needs_etcd
-@repeat_after_bad_luck
 def test_one_member_is_killed_at_each_moment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert BINARY is not None
+    make_clients_patient(monkeypatch)
     path = tmp_path / "run.ndjson"
     text, events = record_at([*MOMENTS], Plan(clients=4, operations=1, faults=("kill",)), path, monkeypatch)
     hit = list_moments(events, "crash")
     for moment in choose_moments(["kill"], 1, sys.platform)[0]:
         assert f"{hit.count(moment.name)} of 1 {moment.name}" in text
-    if len(hit) < 2:  # A busy machine may miss the others.
-        raise BadLuck(text)
-    if read_etcd_version(BINARY) == "3.4.23":  # It has etcd#18089 and etcd#20221.
-        output = commands.run(["check", str(path), "-v"], tmp_path).stdout
-        if "the watch skips the change of" not in output or "reports progress to the older revision" not in output:
-            raise BadLuck(output)  # Both are races.
+    # These wait for the member. A kill races with the other moments, so only their count is checked.
+    assert "after a defragmentation" in hit, text
+    assert "at a write" in hit or sys.platform != "linux", text
+    checked = commands.run(["check", str(path)], tmp_path)
+    assert checked.returncode == 0, checked.stdout
 
 
 @pytest.mark.long
-@needs_etcd
-@repeat_after_bad_luck
 def test_a_paused_member_gets_a_snapshot(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text, events = record_at([SNAPSHOT], Plan(members=3, operations=1, faults=("pause",)), tmp_path / "run", monkeypatch)
-    if "0 of 1 long enough for a snapshot" in text:  # A busy machine may not fill the log in time.
-        raise BadLuck(text)
     assert "1 of 1 long enough for a snapshot" in text
     assert list_moments(events, "pause") == [SNAPSHOT.name]
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="Only Linux limits the files of another process.")
-@needs_etcd
-@repeat_after_bad_luck
 def test_the_write_that_fails_is_a_put_of_the_spare_key(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubeproof.conformance.record.etcd.faults.CALM_S", 0)
     monkeypatch.setattr("kubeproof.conformance.record.etcd.faults.plan_round", lambda *_: [("kill", BY_NAME["at a write"])])
     text, events = record_at([*MOMENTS], Plan(clients=4, operations=1, faults=("kill",)), tmp_path / "run", monkeypatch)
-    if "1 of 1 at a write" not in text:  # A busy machine may not get to the write in time.
-        raise BadLuck(text)
-    before = takewhile(lambda event: event["action"] != "crash", events)
-    *_, last = (event["args"] for event in before if event["action"] == "invoke" and event["args"]["op"] in WRITES)
-    assert (last["op"], last["req"]["key"]) == ("Put", SPARE_KEY)
+    assert "1 of 1 at a write" in text
+    start = next(
+        place for place, event in enumerate(events) if event["action"] == "invoke" and is_put_of_spare_key(event["args"])
+    )
+    end = next(place for place in range(start + 1, len(events)) if events[place]["actor"] == events[start]["actor"])
+    assert "unknown" in events[end]["args"]
+    meanwhile = [event["args"]["op"] for event in events[start + 1 : end] if event["action"] == "invoke"]
+    assert WRITES.isdisjoint(meanwhile)
+
+
+def is_put_of_spare_key(call: dict[str, Any]) -> bool:
+    return call["op"] == "Put" and call["req"]["key"] == SPARE_KEY
 
 
 @pytest.mark.long
-@needs_etcd
 def test_a_snapshot_that_was_not_sent_is_not_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     too_short = SNAPSHOT._replace(needs=(), during_outage=lambda _: None)
     text, events = record_at([too_short], Plan(operations=1, faults=("pause",)), tmp_path / "run", monkeypatch)

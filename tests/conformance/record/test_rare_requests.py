@@ -14,9 +14,8 @@ from kubeproof.conformance.record.etcd.command import record
 from kubeproof.conformance.record.etcd.rare_requests import EXTREME_LEASES, INT64_MIN, list_negative_revisions
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.run.limits import Limits
-from tests.conformance.record.etcd import BINARY, needs_etcd
+from tests.conformance.record.etcd import make_clients_patient, require_fixed_etcd
 from tests.conformance.systems.etcd.histories.test_run import ALL, call, judged, resp, watched
-from tests.luck import BadLuck, repeat_after_bad_luck, require_running_members
 
 pytestmark = pytest.mark.xdist_group("processes")
 
@@ -75,16 +74,16 @@ def test_only_releases_after_debians_are_watched_from_negative_revisions() -> No
 
 
 def record_briefly(plan: Plan, path: Path, monkeypatch: pytest.MonkeyPatch) -> tuple[str, Events]:
-    """Return the summary and the events of a recording without aimed faults. Raises BadLuck."""
+    """Return the summary and the events of a recording without aimed faults."""
     monkeypatch.setattr(moments, "MOMENTS", ())
-    text = record(BINARY, plan, "run", None, str(path)).text
-    require_running_members(text)
+    make_clients_patient(monkeypatch)
+    text = record(require_fixed_etcd(), plan, "run", None, str(path)).text
+    assert "has exited" not in text
+    assert "has ended early" not in text
     return text, [json.loads(line) for line in path.read_text().splitlines()[1:]]
 
 
 @pytest.mark.long
-@needs_etcd
-@repeat_after_bad_luck
 def test_leases_at_their_edges_are_kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text, events = record_briefly(Plan(members=3, operations=1, faults=("restart",)), tmp_path / "run", monkeypatch)
     stop = next(place for place, event in enumerate(events) if event["action"] == "stop")
@@ -95,8 +94,7 @@ def test_leases_at_their_edges_are_kept(tmp_path: Path, monkeypatch: pytest.Monk
 
     granted = find_members("LeaseGrant", events[:stop])
     renewed = find_members("LeaseKeepAlive", events[:stop])
-    if not renewed.keys() >= {*rare_requests.FRESH_LEASES, *rare_requests.LATE_RENEWALS_S}:
-        raise BadLuck(text)  # A busy machine may let a request time out.
+    assert renewed.keys() >= {*rare_requests.FRESH_LEASES, *rare_requests.LATE_RENEWALS_S}, text
     assert all(granted[lease] != renewed[lease] for lease in rare_requests.FRESH_LEASES)
     assert granted.keys() & find_members("LeaseRevoke", events[stop:]).keys() >= {*EXTREME_LEASES}
     violations = check_file(str(tmp_path / "run"), None, Limits()).as_json().get("violations", ())
@@ -104,13 +102,9 @@ def test_leases_at_their_edges_are_kept(tmp_path: Path, monkeypatch: pytest.Monk
 
 
 @pytest.mark.long
-@needs_etcd
-@repeat_after_bad_luck
 def test_one_member_gets_negative_watches_and_no_transfer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rare_requests, "list_negative_revisions", lambda _: (-1,))
     text, events = record_briefly(Plan(operations=1, faults=("leader",)), tmp_path / "run", monkeypatch)
     assert "no leadership transfer: it needs at least two members" in text
     requests = [event["args"]["req"] for event in events if "req" in event.get("args", ())]
     early = next((requests[:place] for place, req in enumerate(requests) if "physical" in req), requests)
-    if not any(req.get("create_request", {}).get("start_revision") == -1 for req in early):
-        raise BadLuck(text)  # A busy machine may not start the watcher in time.
+    assert any(req.get("create_request", {}).get("start_revision") == -1 for req in early)

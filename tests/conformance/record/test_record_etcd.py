@@ -26,8 +26,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.store import Version
-from tests.conformance.record.etcd import BINARY, needs_etcd
-from tests.luck import BadLuck, repeat_after_bad_luck
+from tests.conformance.record.etcd import BINARY, needs_etcd, require_fixed_etcd
 from tests.timing import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.xdist_group("processes")
@@ -82,17 +81,13 @@ def test_answers_of_a_server_that_was_in_use_are_invalid(tmp_path: Path) -> None
 
 
 @pytest.mark.long
-@needs_etcd
-@repeat_after_bad_luck
 def test_a_run_of_three_members_under_faults(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert BINARY is not None
-    monkeypatch.setattr(moments, "MOMENTS", ())  # At these, an old release really loses and repeats events.
+    monkeypatch.setattr(moments, "MOMENTS", ())  # test_etcd_moments.py has these.
     path = tmp_path / "run.ndjson"
     plan = Plan(members=3, clients=4, operations=600, seed=3, faults=("kill", "pause", "leader"))
     with path.open("wb") as file:
-        run = record_run(BINARY, plan, file)
-    if run.failures:
-        raise BadLuck(run.failures[0].message)
+        run = record_run(require_fixed_etcd(), plan, file)
+    assert [failure.message for failure in run.failures] == []
     reader = RunReader[Event](str(path))
     events = list(reader)
     assert reader.header.system == "etcd"
@@ -104,24 +99,9 @@ def test_a_run_of_three_members_under_faults(tmp_path: Path, monkeypatch: pytest
     assert count["pause"] == count["resume"]
     assert count["crash"] + count["pause"] + count["move_leader"] > 0
     assert "panic" not in count
-    if run.version == "3.4.23":
-        forget_compacted_deletions(events)
     assert_each_client_sees_all(events, clients=4)
     with pytest.raises(AssertionError):
         assert_each_client_sees_all(without_last_changes(events, "watcher-3"), clients=4)
-
-
-def forget_compacted_deletions(events: list[Event]) -> None:
-    """Remove the deletions at the revisions of compactions, which a watch that resumes there may skip (etcd#18089)."""
-    compactions = {asked["req"].get("revision") for asked, _ in exchanges(events) if asked["op"] == "Compact"}
-    for event in events:
-        if event.action == "watch_response":
-            resp = (event.args or {})["resp"]
-            changes = resp.pop("events", [])
-            if kept := [
-                each for each in changes if each.get("type") != "DELETE" or each["kv"]["mod_revision"] not in compactions
-            ]:
-                resp["events"] = kept
 
 
 def without_last_changes(events: list[Event], actor: str) -> list[Event]:
