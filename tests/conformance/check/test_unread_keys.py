@@ -174,7 +174,7 @@ def test_a_carriage_return_alone_ends_no_line(tmp_path):
     (tmp_path / "trace").write_bytes(FACTS.replace("\n", "\r").encode())
     result = check_file(str(tmp_path / "trace"), None, Limits())
     assert result.verdict == "invalid"
-    assert "end each with a newline" in result.message
+    assert "expected lines that end with a newline" in result.message
 
 
 @pytest.mark.parametrize(

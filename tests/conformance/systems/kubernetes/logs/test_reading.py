@@ -230,12 +230,54 @@ def test_zeros_encodings_and_long_lines(tmp_path, damage):
     assert re.match(TWO_LEADERS, result.message)
 
 
-def test_a_log_to_which_utf_16_was_appended_is_named(tmp_path):
-    files = {f"{pod}/scheduler.log": text(own).encode() for pod, own in handover().items()}
-    files["cp-a/scheduler.log"] += text([(60, FAILS)]).encode("utf-16-le")
-    result = check(tmp_path, files)
+@pytest.mark.parametrize(
+    ("first", "prefix", "second"),
+    [
+        ("utf-8", "", "utf-16-le"),
+        ("utf-8", "", "utf-16-be"),
+        ("utf-8", "\ufeff", "utf-16-le"),
+        ("utf-8", "\ufeff", "utf-16-be"),
+        ("utf-8", "✓ ", "utf-16-le"),
+        ("utf-8", "", "utf-32"),
+        ("utf-32-le", "", "utf-32-le"),
+        ("utf-32-be", "", "utf-32-be"),
+        ("utf-16", "", "utf-8"),
+    ],
+)
+def test_a_log_with_a_line_in_another_encoding_is_named(tmp_path, first, prefix, second):
+    logs = handover()
+    *start, violation = logs["cp-a"]
+    mixed = text(start).encode(first) + (prefix + text([violation])).encode(second)
+    result = check(tmp_path, {"cp-a/scheduler.log": mixed, "cp-b/scheduler.log": text(logs["cp-b"])})
     assert result.verdict == "unknown"
     assert re.search(r"cp-a/scheduler\.log: .* UTF-16 after a byte order mark", result.message)
+
+
+@pytest.mark.parametrize(
+    ("title", "prefix", "indent"), [("", "", None), ("a title\n", "", None), ("", "stdout F ", None), ("", "", 4)]
+)
+def test_a_watch_whose_lines_end_with_carriage_returns_is_named(tmp_path, title, prefix, indent):
+    def bind(version):
+        metadata = {"name": "a", "namespace": "default", "uid": "u", "resourceVersion": str(version)}
+        return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {"nodeName": f"node-{version}"}}
+
+    watch = "".join(prefix + json.dumps(bind(version), indent=indent) + "\n" for version in (1, 2))
+    assert check(tmp_path, {"pods.json": title + watch.replace("\n", "\r\n")}).verdict == "violated"
+    result = check(tmp_path, {"pods.json": title + watch.replace("\n", "\r")})
+    assert result.verdict == "unknown"
+    assert re.search(r"pods\.json: .* a carriage return alone", result.message)
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        b"\x7fELF\2\1\1\0" + "A program may have\nmessages in UTF-16.\n".encode("utf-16-le"),
+        ("\ufeff" + "═" * 40 + "\n").encode("utf-16-le"),
+        b"pulling {1 of 2}\rpulling {2 of 2}\r\n",
+    ],
+)
+def test_files_that_only_resemble_such_logs_are_no_gap(tmp_path, content):
+    assert check(tmp_path, {"other": content}).verdict == "holds"
 
 
 def test_a_file_is_read_from_its_title_on(tmp_path):
