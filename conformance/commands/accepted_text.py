@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 
 import tomlkit
-from tomlkit.items import Array, Item
+from tomlkit.items import Array, Comment, Item, Trivia
 
 HEADING = "# The differences that kubeproof accepts. Replace a text by your reason: --update-accepted keeps it."
 BOM = "\ufeff"
@@ -21,7 +21,7 @@ def update_text(text: str, added: Mapping[str, str], removed: Collection[str], l
     for key, item in tomlkit.parse(body.removesuffix("\n") + "\n").body:
         if key is not None and key.key in removed:
             for comment in _list_comments(item):
-                document.add(tomlkit.comment(comment.removeprefix("#").strip()))
+                document.add(Comment(Trivia(comment=comment)))
         else:
             document.append(key, item)
     for name in sorted(added):

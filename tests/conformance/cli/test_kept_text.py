@@ -57,6 +57,10 @@ def test_the_comments_of_a_removed_list_stay():
     assert update_text(BEFORE, {}, {"absent"}, {}).endswith("# not yet\n# ticket 3\n# Ticket 4.\n# end\n# The last line.\n")
 
 
+def test_the_comment_of_a_removed_entry_stays_as_it_was_written():
+    assert update_text('a = "x" ## Ticket 5.\nb = "y" #6\n', {}, {"a", "b"}, {}) == "## Ticket 5.\n#6\n"
+
+
 def test_updates_give_valid_toml_and_leave_no_line_of_a_removed_entry():
     random = Random(1)
     names = ["a", 'b "#"', "c ]", "d\\", "e\x7f\x1b", "é\n"]
