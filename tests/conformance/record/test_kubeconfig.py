@@ -306,3 +306,11 @@ def test_a_date_in_a_kubeconfig_is_text(tmp_path):
     path = Path(kubeconfig(tmp_path, {"token": "2024-01-01"}, a=SERVER))
     path.write_text(path.read_text().replace('"2024-01-01"', "2024-01-01"))
     assert read_kubeconfig(str(path)).get_settings().headers == [("Authorization", "Bearer 2024-01-01")]
+
+
+@pytest.mark.parametrize("rest", ["current-context: other", "[: {"])
+def test_only_the_first_document_counts(tmp_path: Path, rest: str) -> None:
+    """kubectl 1.32 ignores the others, even if they are invalid."""
+    path = Path(kubeconfig(tmp_path, {"token": "t"}, a=SERVER))
+    path.write_text(f"{path.read_text()}\n---\n{rest}\n")
+    assert read_kubeconfig(str(path)).get_settings().url == SERVER["server"]
