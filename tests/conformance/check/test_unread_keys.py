@@ -170,11 +170,14 @@ def test_a_long_report_with_a_misnamed_key_leaves_the_fast_path(tmp_path):
     assert [(key.key, key.line, key.nearest) for key in unread.list_suspects()] == [("count", 3, "Count")]
 
 
-def test_a_carriage_return_alone_ends_no_line(tmp_path):
-    (tmp_path / "trace").write_bytes(FACTS.replace("\n", "\r").encode())
+@pytest.mark.parametrize(
+    ("separator", "problem"), [("\r", "expected lines that end with a newline"), (" ", "expected one fact a line, got several")]
+)
+def test_only_a_newline_ends_a_line(tmp_path, separator, problem):
+    (tmp_path / "trace").write_bytes(FACTS.replace("\n", separator).encode())
     result = check_file(str(tmp_path / "trace"), None, Limits())
     assert result.verdict == "invalid"
-    assert "expected lines that end with a newline" in result.message
+    assert problem in result.message
 
 
 @pytest.mark.parametrize(
