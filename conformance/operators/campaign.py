@@ -538,7 +538,8 @@ class Campaign(ABC):
         known = self._served_webhooks.union(*(sample.unserved_webhooks for sample in self.samples))
         # So does one that alone may have used a stub or a pattern of `images`.
         has_further_stubs = record.dialled_stubs.difference(*(sample.dialled_stubs for sample in self.samples))
-        has_further_images = record.images.difference(*(sample.images for sample in self.samples))
+        further_images = record.images.difference(*(sample.images for sample in self.samples))
+        has_further_images = any(rule.matches(image) for rule in self.plan.images for image in further_images)
         if not (record.gaps or has_further_stubs or has_further_images) and known.issuperset(record.unserved_webhooks):
             self._kept.add(str(entry.case), passed)
 

@@ -59,20 +59,31 @@ def test_a_value_that_would_select_nothing_is_refused(folder, line, refusal):
     assert refusal in done.stdout + done.stderr
 
 
-def test_an_image_that_only_one_test_has_outlasts_an_interruption(scripted):  # noqa: F811
+@pytest.mark.parametrize(("images", "is_repeated"), [("images: [repair=fails]\n", True), ("", False)])
+def test_a_resumed_campaign_repeats_a_test_that_alone_has_used_a_pattern(scripted, images, is_repeated):  # noqa: F811
     def script(name, *_):
         if runs[KILL] and not is_resumed:
             raise LimitReached("time limit of 9 s reached")
         return Run(more={"images": frozenset({"repair:1"})}) if name == KILL else None
 
-    runs = scripted(script, "images: [repair=fails]\n")
+    runs = scripted(script, images)
     is_resumed = False
     assert command("operator", "plan.yaml", "--", "manager")[0] == 2
     is_resumed = True
+    before = runs[KILL]
     assert command("operator", "plan.yaml", "--resume", "--", "manager")[0] == 0
+    assert (runs[KILL] > before) == is_repeated
 
 
 def test_the_command_line_may_select_among_the_tests_of_an_entry(folder):
     entry = f'[[operators]]\nplan = "plan.yaml"\ncommand = {json.dumps(widgets.COMMAND)}\npairs = true\n'
     (folder / "kubeproof.toml").write_text(entry)
     assert run(QUICK, folder, patches=(run_once_without_faults,)).returncode == 0
+
+
+def test_a_stored_entry_with_two_faults_asks_for_pairs(folder):
+    entry = f'[[operators]]\nplan = "plan.yaml"\ncommand = {json.dumps(widgets.COMMAND)}\nreplay = "no fault"\nfaults = 2\n'
+    (folder / "kubeproof.toml").write_text(entry)
+    done = run(["operator", "plan.yaml", "--patience", "0.3", "--jobs", "1"], folder, patches=(run_once_without_faults,))
+    assert done.returncode == 2
+    assert "--pairs asks for two faults" in done.stdout
