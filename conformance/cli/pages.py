@@ -37,7 +37,7 @@ def list_pages() -> dict[str, Path]:
 
 
 def name_page(link: str) -> str:
-    """Return the name in a link such as docs/ci.md#reports or ../findings/kwok.md."""
+    """Return the name in a link such as docs/ci.md#charts or ../findings/kwok.md."""
     return re.sub(r"^(\.\./)*(docs/)?", "", link).partition("#")[0]
 
 
