@@ -94,13 +94,14 @@ def test_a_lost_task_may_be_repeated() -> None:
 def test_simulated_seeds_have_the_results_of_single_ones() -> None:
     options = ("--events", "200", "--bug", "vote_not_stored", "--faults", "crash", "--json")
 
-    def facts(*arguments: str) -> list[tuple[str, str, int]]:
+    def facts(*arguments: str) -> list[tuple[str, bool, int]]:
+        """A single seed that misses the bug is `unknown`, but holds beside one that finds it."""
         lines = commands.run(["simulate", "raft", *arguments, *options]).stdout.splitlines()
-        return [(each["subject"], each["verdict"], each["events"]) for each in map(json.loads, lines)]
+        return [(each["subject"], each["verdict"] == "violated", each["events"]) for each in map(json.loads, lines)]
 
     together = facts("--seed", "5", "--seeds", "3")
     assert together == [result for seed in (5, 6, 7) for result in facts("--seed", str(seed))]
-    assert {verdict for _, verdict, _ in together} == {"holds", "violated"}
+    assert {is_violated for _, is_violated, _ in together} == {False, True}
 
 
 def test_an_exception_in_a_worker_is_raised_here() -> None:
