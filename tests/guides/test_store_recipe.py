@@ -36,6 +36,8 @@ def test_a_real_etcd_survives_kills_and_pauses(terminal, run):
     if run == "part":
         changes |= {"--duration 2s": "--duration 0s --only '^(revisions|pages|watch_resumed|compacted_reads)$'"}
         changes |= {"    for n in 1 2 3; do": "    for n in 1; do"}
+    else:  # One check waits for a periodic notification until the timeout, and by default etcd sends one in ten minutes.
+        terminal.variables["ETCD_WATCH_PROGRESS_NOTIFY_INTERVAL"] = "1s"
     output = terminal.run(fill_in(recipe, changes))
     output = " ".join(output.split())
     assert "no check has failed during or after these faults: kill, pause" in output
