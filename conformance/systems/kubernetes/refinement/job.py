@@ -194,7 +194,7 @@ class Job(Abstraction):
     def compute_state(self) -> Tuples:
         stored = self._stored
         return {
-            **stored.pods,
+            **{field: stored.pods[field] for field in spec.POD_FIELDS},
             spec.listed: list_successes(stored.job),
             spec.counted: stored.counted,
             spec.recounts: [(count_successes(stored.job) - len({*stored.counted}),)],
