@@ -120,7 +120,7 @@ def measure(spec, **_):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.skipif(not find_spec("kopf"), reason="needs kopf")
 @pytest.mark.parametrize(("field", "code", "text"), [("size", 0, "HOLDS"), ("colour", 2, "the timer measure of default/a")])
 def test_the_real_kopf(field, code, text, tmp_path):

@@ -78,7 +78,7 @@ def test_a_later_write_hides_no_write_that_a_failover_has_lost():
     assert Path("ended").exists()
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.parametrize(("pattern", "verdict"), [("web", "holds"), ("wbe", "unknown")])
 def test_a_pattern_of_images_must_match_a_pod(pattern, verdict):
     Path("images.yaml").write_text(f"{SCALING}images: [{pattern}=runs]")

@@ -115,7 +115,7 @@ def test_only_the_charts_of_argo_cd_see_removed_versions(deployer, code):
     assert (actual, "no longer serves it" in said) == (code, bool(code)), said
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_real_helm_sees_the_same_on_a_real_server(tmp_path):
     from tests.conformance.serve import real_components, server, test_etcd, test_real_components
 
