@@ -22,6 +22,7 @@ from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, 
 from kubeproof.conformance.operators.harness.record import (
     OPERATOR,
     SKIPPED,
+    Assessment,
     Denied,
     Ending,
     Entry,
@@ -84,7 +85,7 @@ class Scripted:
         run = self.script(name, self.runs[name], test) or Run()
         initial = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"k": run.initial}}
         before = {Key("configmaps", "default", "a"): initial} if run.initial else {}
-        if judge.expects(0, before) is False:
+        if judge.assess(0, before) is Assessment.UNEXPECTED:
             return Record(test, Ending("unexpected-state", 0), (before,))
         self.runs[name] += 1
         state, writes, ending = {}, [], Ending("completed", 1)
@@ -104,7 +105,7 @@ class Scripted:
         else:
             if run.exits:
                 ending = Ending("exit", 1, f"the operator exits with 2: {run.log}")
-            elif judge.expects(1, state) is False:
+            elif judge.assess(1, state) is Assessment.UNEXPECTED:
                 ending = Ending("unexpected-state", 1)
         states = (before, state) if ending.reason in ("completed", "unexpected-state") else (before,)
         timeline = (Entry(1, 0, "step", "create"), *[Entry(1, 1, "fault", name)][: len(test.faults)], Entry(1, 1, "log", run.log))
@@ -580,7 +581,7 @@ def test_pairs_come_closest_first_and_can_be_replayed(scripted: Any) -> None:
     pair = f"{KILL} + reject 1 create configmaps default/b #1"
     runs = scripted(lambda name, *_: Run("a" if name.startswith(pair) else "abc"))
     assert result().holds
-    [group] = result(faults=2).groups
+    [group] = result(pairs=True).groups
     seconds = [re.findall(r"default/(\w) #1", name)[-1] for name in runs if " + " in name]
     assert (group.faults[0], seconds) == (pair, sorted(seconds))
     assert [each.faults for each in result(replay=group.faults[1]).groups] == [[f"{pair} (reverse)"]]
