@@ -536,10 +536,9 @@ class Campaign(ABC):
         self.ledger.mark_passed(entry, passed)
         # A test with a gap of its own runs again in a resumed campaign, which would otherwise lose that gap.
         known = self._served_webhooks.union(*(sample.unserved_webhooks for sample in self.samples))
-        # So does one that alone may have used a stub or a pattern of `images`.
+        # So does one that alone may have used a stub or a pattern of `images`, or have shown that a pattern is misspelt.
         has_further_stubs = record.dialled_stubs.difference(*(sample.dialled_stubs for sample in self.samples))
-        further_images = record.images.difference(*(sample.images for sample in self.samples))
-        has_further_images = any(rule.matches(image) for rule in self.plan.images for image in further_images)
+        has_further_images = self.plan.images and record.images.difference(*(sample.images for sample in self.samples))
         if not (record.gaps or has_further_stubs or has_further_images) and known.issuperset(record.unserved_webhooks):
             self._kept.add(str(entry.case), passed)
 

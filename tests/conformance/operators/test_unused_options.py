@@ -75,6 +75,21 @@ def test_a_resumed_campaign_repeats_a_test_that_alone_has_used_a_pattern(scripte
     assert (runs[KILL] > before) == is_repeated
 
 
+def test_a_resumed_selection_still_knows_the_image_that_a_pattern_misspells(scripted):  # noqa: F811
+    def script(name, *_):
+        if runs[KILL] and not is_resumed:
+            raise LimitReached("time limit of 9 s reached")
+        return Run(more={"images": frozenset({"repair:1"})}) if name == KILL else None
+
+    runs = scripted(script, "images: [repiar=fails]\n")
+    is_resumed = False
+    assert command("operator", "plan.yaml", "--only", "kill", "--", "manager")[0] == 2
+    is_resumed = True
+    code, output = command("operator", "plan.yaml", "--only", "kill", "--resume", "--", "manager")
+    assert code == 2
+    assert "has the pattern repiar" in output
+
+
 def test_the_command_line_may_select_among_the_tests_of_an_entry(folder):
     entry = f'[[operators]]\nplan = "plan.yaml"\ncommand = {json.dumps(widgets.COMMAND)}\npairs = true\n'
     (folder / "kubeproof.toml").write_text(entry)
