@@ -203,9 +203,10 @@ class ElectionMapping:
             return
         elector = self._find_elector(component)
         self._pass_time()
-        if not component.leads:
+        # A fenced leader that has to stop goes on renewing until its last request has a response.
+        if not (component.leads or elector.candidate.leads):
             self._stop(elector)
-        elif not self._leads(elector):
+        elif component.leads and not self._leads(elector):
             what = f"{component.name} works as leader without a response that grants it Lease {self._lease}"
             self._reject(what, NotAllowed("elector_acquired", "accepted", None, ""))
 
