@@ -28,8 +28,6 @@ Some commands apply only a part of the table:
 - A new scheduler of 1.34 can start with a stale cache, and so miss the last binding of its predecessor. Only the search of
   failovers (without `every_order`) and `manifests` model this. `conform` observes how the real scheduler starts, and starts the
   reference in the same way.
-- In simulated clusters, and so in `serve --masters`, a shortened grace period may end in the past, as before 1.33. The fix would
-  change the Run of each seed.
 - Only simulated clusters stop components gracefully, so the rows about releasing a Lease apply only there.
 - In the reference, a controller that waits for its own writes also waits for its deletions. The real StatefulSet controller
   does not.
@@ -71,15 +69,11 @@ class Release(StrEnum):
     V1_35 = "1.35"
     V1_36 = "1.36"
     V1_37 = "1.37"
-    MIXED = "mixed"
-    """No real release. Pinned counts, documented bugs and stored Runs depend on it, so it never changes."""
 
     @classmethod
     def parse(cls, given: object) -> Release:
         """Read 1.34, v1.34, 1.34.2 or v1.34.2-eks-1, as a text or as the number that YAML makes of it. Raises ValueError."""
         text = str(given).strip()
-        if text in (MIXED, MIXED.label):
-            return MIXED
         found = re.fullmatch(r"[vV]?(\d+\.\d+)(\.(\d+|x)([-+][\w.+-]+)?)?", text)
         if not found or found[1] not in SUPPORTED:
             raise ValueError(f"expected {', '.join(SUPPORTED[:-1])} or {SUPPORTED[-1]}, got {text[:40]!r}")
@@ -90,40 +84,20 @@ class Release(StrEnum):
         return self in behaviour.releases
 
     def is_at_least(self, other: Release) -> bool:
-        """Return whether its API is that of another release, or of a later one. Only tables by release ask that."""
-        return KNOWN.index(self.api) >= KNOWN.index(other.api)
-
-    @property
-    def api(self) -> Release:
-        """The real release that it claims to be."""
-        return Release.V1_36 if self is MIXED else self
+        """Return whether it is another release, or a later one. Only tables by release ask that."""
+        return KNOWN.index(self) >= KNOWN.index(other)
 
     @property
     def minor(self) -> int:
         """The minor number of the version that it reports."""
-        return int(self.api.partition(".")[2])
+        return int(self.partition(".")[2])
 
     @property
     def git_version(self) -> str:
         """The version that its API server and its kubelets report."""
-        return f"v{self.api}.{PATCHES[self.api]}"
-
-    @property
-    def label(self) -> str:
-        """Its name in results."""
-        if self is MIXED:
-            return f"{self.short_label}: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
-        return self.value
-
-    @property
-    def short_label(self) -> str:
-        """Its name where space is short."""
-        return f"mix of {MIXED_RANGE}" if self is MIXED else self.value
+        return f"v{self}.{PATCHES[self]}"
 
 
-MIXED = Release.MIXED
-MIXED_RANGE = "1.34 to 1.36"
-"""The releases from which the mix has its components."""
 DEFAULT_RELEASE = Release.V1_36
 """The release for which a command stands, unless its input or an option names another."""
 PATCHES = {
@@ -199,15 +173,14 @@ FEATURES_SINCE = {
 
 
 class Row(NamedTuple):
-    """A behaviour that all releases have from `since` on. None means that no release has it yet.
+    """A behaviour that all releases have from `since` on, and that at least one known release lacks.
 
     `gates` are the feature gates that turn it on.
     """
 
-    since: Release | None
+    since: Release
     sentence: str
     source: str
-    is_in_mix: bool = False
     gates: tuple[str, ...] = ()
 
 
@@ -216,8 +189,7 @@ class Behaviour(Enum):
 
     def __init__(self, *_fields: object) -> None:
         row: Row = self._value_
-        real = KNOWN[KNOWN.index(row.since) :] if row.since else ()
-        self.releases = frozenset((*real, MIXED) if row.is_in_mix else real)
+        self.releases = frozenset(KNOWN[KNOWN.index(row.since) :])
 
     # ---- what all supported releases have, but not all known ones
 
@@ -225,37 +197,31 @@ class Behaviour(Enum):
         Release.V1_32,
         "Endpoints resolve a `targetPort` that names a port of a sidecar.",
         "pkg/api/v1/pod/util.go, FindPort",
-        is_in_mix=True,
     )
     SIDECAR_PORTS_IN_SLICES = Row(
         Release.V1_33,
         "EndpointSlices resolve a `targetPort` that names a port of a sidecar.",
         "k8s.io/endpointslice, utils.go, findPort",
-        is_in_mix=True,
     )
     ENDPOINTS_LABELLED = Row(
         Release.V1_33,
         "Endpoints get the label `endpoints.kubernetes.io/managed-by`.",
         "pkg/controller/endpoint/endpoints_controller.go",
-        is_in_mix=True,
     )
     ZONELESS_HINTS_OMITTED = Row(
         Release.V1_33,
         "With `PreferClose`, an endpoint without a zone gets no hint. Otherwise its hint is empty, and the slice is rejected.",
         "k8s.io/endpointslice, trafficdist/trafficdist.go",
-        is_in_mix=True,
     )
     MIRRORED_ADDRESSES_NORMALIZED = Row(
         Release.V1_33,
         "A mirrored address is written in its canonical form.",
         "pkg/controller/endpointslicemirroring/utils.go, addressToEndpoint",
-        is_in_mix=True,
     )
     PODS_DELETED_FIRST = Row(
         Release.V1_33,
         "A terminating namespace keeps its other objects while it has pods.",
         "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
-        is_in_mix=True,
         gates=("OrderedNamespaceDeletion",),
     )
     SHORTENED_GRACE_ENDS_NOW = Row(
@@ -267,7 +233,6 @@ class Behaviour(Enum):
         Release.V1_34,
         "Controllers and the scheduler write `observedGeneration` into the status and the conditions of a pod.",
         "pkg/api/v1/pod/util.go",
-        is_in_mix=True,
         gates=("PodObservedGenerationTracking",),
     )
     REVISIONS_COMPARED_DECODED = Row(
@@ -280,25 +245,21 @@ class Behaviour(Enum):
         Release.V1_34,
         "The update of a StatefulSet waits for `minReadySeconds` with `Parallel`, too.",
         "pkg/controller/statefulset/stateful_set_utils.go, isUnavailable",
-        is_in_mix=True,
     )
     REPLICA_SET_NAMES_SHORTENED = Row(
         Release.V1_34,
         "The name of a Deployment is cut to fit into that of its ReplicaSet, which is otherwise rejected.",
         "pkg/controller/deployment/sync.go, generateReplicaSetName",
-        is_in_mix=True,
     )
     GARBAGE_DELETED_BY_VERSION = Row(
         Release.V1_34,
         "The garbage collector deletes with the precondition of a resourceVersion, not only of a uid.",
         "pkg/controller/garbagecollector/operations.go, deleteObject",
-        is_in_mix=True,
     )
     SIDECAR_HOST_PORTS_COUNTED = Row(
         Release.V1_34,
         "The scheduler counts the host ports of sidecars.",
         "pkg/scheduler/util/utils.go, GetHostPorts",
-        is_in_mix=True,
     )
 
     # ---- clients and leader election
@@ -312,109 +273,26 @@ class Behaviour(Enum):
         Release.V1_35,
         "A new scheduler starts with the latest state, not with that of an API server that lags.",
         "client-go, features/known_features.go",
-        is_in_mix=True,
         gates=("WatchListClient",),
-    )
-    STALE_STARTS_ASSUMED = Row(
-        None,
-        "`manifests` lets any new leader start with a stale cache, as it could before WatchListClient.",
-        "k/k#59848",
-        is_in_mix=True,
-    )
-    MANAGERS_RELEASE_LEASES = Row(
-        None,
-        "A controller manager releases its Lease when it is stopped, as the scheduler does.",
-        "cmd/kube-controller-manager/app/controllermanager.go",
-        is_in_mix=True,
-        gates=("ControllerManagerReleaseLeaderElectionLockOnExit",),
     )
     LEASE_RELEASE_RETRIED = Row(
         Release.V1_37,
         "A leader retries the release of its Lease after a conflict.",
         "client-go, tools/leaderelection/leaderelection.go, tryRelease",
-        is_in_mix=True,
-    )
-    LEADERS_FENCED = Row(
-        None,
-        "A simulated leader stops writing before another can start, and a paused API server drops the requests that have waited.",
-        "client-go, tools/leaderelection/leaderelection.go",
-        is_in_mix=True,
-    )
-    DEFAULT_TIMEOUTS = Row(
-        Release.V1_31,
-        "A simulated client has one address, keeps a silent connection for 45 s, and backs off; etcd has its default timers.",
-        "apimachinery, pkg/util/net/http.go; client-go, tools/cache/reflector.go",
-    )
-    INDEPENDENT_HEARTBEATS = Row(
-        Release.V1_31,
-        "Each simulated kubelet renews its Lease at its own phase, with the time of its own wall clock.",
-        "component-helpers, apimachinery/lease/controller.go",
     )
 
     # ---- controllers
 
-    STATEFUL_SET_STATUS_RETRIED = Row(
-        Release.V1_31,
-        "After a conflict, a StatefulSet gets the same status on a newer version from the cache.",
-        "pkg/controller/statefulset/stateful_set_status_updater.go",
-    )
-    DAEMON_COUNTS_MERGED = Row(
-        Release.V1_31,
-        "A DaemonSet's counts are written until its generation is observed. After a conflict, the rest of its status is kept.",
-        "pkg/controller/daemon/daemon_controller.go, storeDaemonSetStatus",
-    )
-    ADOPTED_AS_CACHED = Row(
-        Release.V1_31,
-        "A controller continues with the cached version of an object that it has adopted, so its next update conflicts.",
-        "pkg/controller/controller_ref_manager.go",
-    )
-    CLAIMS_OF_REJECTED_PODS_OWNED = Row(
-        Release.V1_31,
-        "A StatefulSet sets the owner of a pod's claims even if the pod is rejected, as by a quota.",
-        "pkg/controller/statefulset/stateful_pod_control.go, CreateStatefulPod",
-    )
     PORTLESS_SLICES_KEPT = Row(
         Release.V1_36,
         "An EndpointSlice without ports is updated like any other, and not overwritten in each sync.",
         "k8s.io/endpointslice, util/controller_utils.go, NewPortMapKey",
-        is_in_mix=True,
-    )
-    SLICES_OF_DELETED_SERVICES_REUSED = Row(
-        Release.V1_31,
-        "A Service that is being deleted gets no further EndpointSlice, but an outdated one is overwritten, not deleted.",
-        "k8s.io/endpointslice, reconciler.go, finalize",
-    )
-    TERMINATING_PODS_EVICTED = Row(
-        Release.V1_31,
-        "A taint also evicts pods that are terminating already.",
-        "pkg/controller/tainteviction/taint_eviction.go",
-    )
-    TRANSITION_TIMES_KEPT = Row(
-        Release.V1_31,
-        "A pod's `DisruptionTarget` and a Deployment's `ReplicaFailure` keep their time when only their reason changes.",
-        "pkg/api/v1/pod/util.go, UpdatePodCondition; pkg/controller/deployment/util, SetDeploymentCondition",
-    )
-    UNKNOWN_READINESS_MARKED = Row(
-        Release.V1_31,
-        "On a node that fails, a pod whose `Ready` is `Unknown` is marked as not ready, too.",
-        "pkg/controller/util/node/controller_utils.go, MarkPodsNotReady",
     )
     TERMINATING_REPLICAS = Row(
         Release.V1_35,
         "ReplicaSets and Deployments report `status.terminatingReplicas`.",
         "pkg/features/kube_features.go",
-        is_in_mix=True,
         gates=("DeploymentReplicaSetTerminatingReplicas",),
-    )
-    CREATIONS_COUNTED = Row(
-        Release.V1_31,
-        "A ReplicaSet, DaemonSet or Job expects a number of new pods, which any new pod of it lowers, whoever has created that.",
-        "pkg/controller/controller_utils.go, ExpectCreations",
-    )
-    REMOVED_PODS_AWAITED = Row(
-        Release.V1_31,
-        "A Job that removes a deleted pod with its last finalizer does not count it again while its cache still has the pod.",
-        "pkg/controller/job/tracking_utils.go, uidTrackingExpectations",
     )
     OWN_WRITES_AWAITED = Row(
         Release.V1_36,
@@ -426,90 +304,17 @@ class Behaviour(Enum):
         Release.V1_36,
         "A Job loses its `status.startTime` when it is suspended.",
         "pkg/controller/job/job_controller.go, syncJob",
-        is_in_mix=True,
         gates=("MutableSchedulingDirectivesForSuspendedJobs",),
     )
     ACTIVE_PODS_COUNTED_IN_BACKOFF = Row(
         Release.V1_36,
         "A Job that delays a new pod still reports its active ones. Otherwise it reports none, which fails if any is ready.",
         "pkg/controller/job/job_controller.go, manageJob",
-        is_in_mix=True,
-    )
-    TAINTS_ADDED_FIRST = Row(
-        Release.V1_31,
-        "A node gets new taints in one patch, in the order of its conditions, and loses old ones in a second.",
-        "pkg/controller/util/node/controller_utils.go, SwapNodeControllerTaint",
-    )
-    NEW_PODS_MARKED = Row(
-        Release.V1_31,
-        "A ready pod that first appears in the cache when its node is not ready is marked as not ready.",
-        "pkg/controller/nodelifecycle/node_lifecycle_controller.go, processPod",
-    )
-    BACKENDS_SYNCED_SEPARATELY = Row(
-        Release.V1_31,
-        "The Service controller updates backends in a second worker, and ignores a Service's removal without its finalizer.",
-        "staging/src/k8s.io/cloud-provider/controllers/service/controller.go",
     )
     NETWORK_REASON_OVERWRITTEN = Row(
         Release.V1_36,
         "The route controller also rewrites `NetworkUnavailable` if only its reason differs, such as a network plugin's.",
         "staging/src/k8s.io/cloud-provider/controllers/route/route_controller.go, updateNetworkingCondition",
-        is_in_mix=True,
-    )
-    EMPTY_COLLECTIONS_DELETED = Row(
-        Release.V1_31,
-        "Each collection of a terminating namespace is deleted, even an empty one.",
-        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
-    )
-    STALE_NAMESPACES_FINALIZED = Row(
-        Release.V1_31,
-        "A namespace is first finalized with the version from before the write of its status, which conflicts.",
-        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go",
-    )
-    UNKNOWN_KINDS_UNCOUNTED = Row(
-        Release.V1_31,
-        "A quota reports no usage for a name that nothing counts, such as a kind that is not served, instead of 0.",
-        "pkg/controller/resourcequota/resource_quota_controller.go, syncResourceQuota",
-    )
-    IN_TREE_VOLUMES_MIGRATED = Row(
-        Release.V1_31,
-        "A volume of an in-tree provisioner is annotated with its CSI driver, or else reclaimed, even if it is being deleted.",
-        "pkg/controller/volume/persistentvolume/pv_controller_base.go, updateMigrationAnnotations",
-    )
-    CLAIMS_RESUME_RESIZING = Row(
-        Release.V1_31,
-        "A new claim shows its volume's capacity from before a pending resize. A lost one forgets its attributes class.",
-        "pkg/controller/volume/persistentvolume/pv_controller.go, updateClaimStatus",
-    )
-    CYCLES_DELETED_IN_ONE_SYNC = Row(
-        Release.V1_31,
-        "In a cycle of owners, only blocking references are patched, and the same sync sends the deletion.",
-        "pkg/controller/garbagecollector/garbagecollector.go, attemptToDeleteItem",
-    )
-    ENDPOINTS_TRUNCATED_BY_ADDRESS = Row(
-        Release.V1_31,
-        "Endpoints over capacity keep the first addresses of each subset. Otherwise those of the pods that changed first.",
-        "pkg/controller/endpoint/endpoints_controller.go, truncateEndpoints",
-    )
-    FAILED_DELETIONS_SKIPPED = Row(
-        Release.V1_31,
-        "If the deletion of a collection fails, even of pods, the rest of the namespace is deleted, and a condition says so.",
-        "pkg/controller/namespace/deletion/namespaced_resources_deleter.go, deleteAllContent",
-    )
-    LABELS_DESPITE_FAILED_TAINTS = Row(
-        Release.V1_31,
-        "A node gets its beta labels even if the patch of its taints has failed.",
-        "pkg/controller/nodelifecycle/node_lifecycle_controller.go, doNodeProcessingPassWorker",
-    )
-    STATIC_VOLUMES_LEFT_TO_DRIVERS = Row(
-        Release.V1_31,
-        "A released CSI volume that nobody has provisioned waits for its driver to delete it. Otherwise it fails.",
-        "pkg/controller/volume/persistentvolume/pv_controller.go, findDeletablePlugin",
-    )
-    EPHEMERAL_CLAIMS_HELD = Row(
-        Release.V1_31,
-        "An ephemeral claim is protected until its pod is deleted without a grace period, not until the pod has ended.",
-        "pkg/controller/volume/pvcprotection/pvc_protection_controller.go, podIsShutDown",
     )
     POD_LIST_SHARED = Row(
         Release.V1_32,
@@ -531,7 +336,6 @@ class Behaviour(Enum):
         Release.V1_37,
         "The `maxUnavailable` of a StatefulSet counts. Otherwise the API server drops it.",
         "pkg/registry/apps/statefulset/strategy.go, dropStatefulSetDisabledFields",
-        is_in_mix=True,
         gates=("MaxUnavailableStatefulSet",),
     )
     STATEFUL_SET_LIMITED_BY_DEFAULT = Row(
@@ -547,48 +351,37 @@ class Behaviour(Enum):
 
     # ---- scheduler
 
-    UNCHANGED_FIELDS_OMITTED = Row(
-        Release.V1_31,
-        "A patch of `PodScheduled` has only the fields that differ from the cached pod.",
-        "pkg/scheduler/util/utils.go, PatchPodStatus",
-    )
     SLOW_BINDINGS_NOMINATED = Row(
         Release.V1_35,
         "A pod that waits before its binding, as for a volume, gets `status.nominatedNodeName`.",
         "pkg/features/kube_features.go",
-        is_in_mix=True,
         gates=("NominatedNodeNameForExpectation",),
     )
     BALANCE_SCORES_CHANGE = Row(
         Release.V1_36,
         "NodeResourcesBalancedAllocation scores how a pod changes the balance of a node, not the balance with the pod.",
         "pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go",
-        is_in_mix=True,
     )
     DECLARED_FEATURES_REQUIRED = Row(
         Release.V1_36,
         "A pod fits only nodes that declare the features that it needs.",
         "pkg/features/kube_features.go",
-        is_in_mix=True,
         gates=("NodeDeclaredFeatures",),
     )
     PORTWORX_ALWAYS_COUNTED = Row(
         Release.V1_36,
         "In-tree Portworx volumes count against the limit of their driver, even if the CSINode does not list them as migrated.",
         "pkg/scheduler/framework/plugins/nodevolumelimits/utils.go",
-        is_in_mix=True,
     )
     DELETED_NOMINEES_REQUEUE = Row(
         Release.V1_36,
         "The deletion of a pod that is only nominated for a node retries the pods whose spread or anti-affinity has counted it.",
         "pkg/scheduler/framework/plugins/{interpodaffinity,podtopologyspread}/plugin.go",
-        is_in_mix=True,
     )
     REPELLED_PODS_REQUEUED = Row(
         Release.V1_36,
         "A pod that another pod's anti-affinity rejects is retried when that pod is deleted, or when its own labels change.",
         "k/k#135325, k/k#135394",
-        is_in_mix=True,
     )
     ANY_ANTI_AFFINITY_TERM_REQUEUES = Row(
         Release.V1_37,
@@ -607,62 +400,53 @@ class Behaviour(Enum):
         Release.V1_35,
         "A pod gets the zone and the region of its node as labels.",
         "pkg/features/kube_features.go",
-        is_in_mix=True,
         gates=("PodTopologyLabelsAdmission",),
     )
     BAD_DELETE_OPTIONS_REJECTED = Row(
         Release.V1_35,
         "A deletion whose options cannot be decoded gets status 400. Otherwise it gets 500.",
         "staging/src/k8s.io/apiserver/pkg/endpoints/handlers/delete.go (k/k#133358)",
-        is_in_mix=True,
     )
     CONTAINER_RESTART_RULES = Row(
         Release.V1_35,
         "A container keeps its `restartPolicy` and `restartPolicyRules`. Otherwise only the `Always` of a sidecar is kept.",
         "pkg/api/pod/util.go, dropContainerRestartRules",
-        is_in_mix=True,
         gates=("ContainerRestartRules",),
     )
     ENV_FILES = Row(
         Release.V1_35,
         "A variable keeps its `fileKeyRef`. Otherwise that is dropped, which leaves an invalid `valueFrom`.",
         "pkg/api/pod/util.go, dropFileKeyRefInUse",
-        is_in_mix=True,
         gates=("EnvFiles",),
     )
     HOSTNAME_OVERRIDE = Row(
         Release.V1_35,
         "A pod keeps its `hostnameOverride`.",
         "pkg/api/pod/util.go, dropDisabledFields",
-        is_in_mix=True,
         gates=("HostnameOverride",),
     )
     IMAGE_VOLUMES = Row(
         Release.V1_35,
         "A pod keeps its `image` volumes and their mounts.",
         "pkg/api/pod/util.go, dropImageVolumes",
-        is_in_mix=True,
         gates=("ImageVolume",),
     )
     AUTOSCALER_TOLERANCE = Row(
         Release.V1_35,
         "An autoscaler keeps the `tolerance` in its `behavior`.",
         "pkg/registry/autoscaling/horizontalpodautoscaler/strategy.go",
-        is_in_mix=True,
         gates=("HPAConfigurableTolerance",),
     )
     VOLUME_LIMITS_MUTABLE = Row(
         Release.V1_35,
         "The `allocatable` of a CSINode may change, and a CSIDriver keeps its `nodeAllocatableUpdatePeriodSeconds`.",
         "pkg/apis/storage/validation/validation.go, ValidateCSINodeUpdate",
-        is_in_mix=True,
         gates=("MutableCSINodeAllocatableCount",),
     )
     BINDING_CLEARS_NOMINATION = Row(
         Release.V1_35,
         "A binding clears the `status.nominatedNodeName` of its pod.",
         "pkg/registry/core/pod/storage/storage.go",
-        is_in_mix=True,
         gates=("ClearingNominatedNodeNameAfterBinding",),
     )
     BOUND_PODS_NOT_NOMINATED = Row(
@@ -675,67 +459,57 @@ class Behaviour(Enum):
         Release.V1_35,
         "`exec` over WebSocket needs the verb `create`. Otherwise `get` is enough.",
         "pkg/registry/core/pod/rest/subresources.go",
-        is_in_mix=True,
         gates=("AuthorizePodWebsocketUpgradeCreatePermission",),
     )
     RELAXED_SERVICE_NAMES = Row(
         Release.V1_36,
         "The name of a Service may start with a digit, also in an Ingress.",
         "pkg/apis/core/validation/validation.go",
-        is_in_mix=True,
         gates=("RelaxedServiceNameValidation",),
     )
     CEL_LIST_FUNCTIONS = Row(
         Release.V1_35,
         "A new CEL expression may use `distinct`, `flatten`, `reverse`, `slice`, `sort`, `sortBy` and `lists.range`.",
         "staging/src/k8s.io/apiserver/pkg/cel/environment/base.go",
-        is_in_mix=True,
     )
     STRICT_ADDRESSES = Row(
         Release.V1_36,
         "Ambiguous addresses are invalid, such as `010.0.0.5`, `::ffff:10.0.0.5` and `192.168.0.5/24`.",
         "pkg/apis/core/validation/validation.go, IsValidIPForLegacyField",
-        is_in_mix=True,
         gates=("StrictIPCIDRValidation",),
     )
     STORAGE_CLASS_CHANGES_INVALID = Row(
         Release.V1_36,
         "A change of a StorageClass's provisioner, parameters or reclaim policy is invalid. Otherwise it is forbidden.",
         "pkg/apis/storage/validation/validation.go, ValidateStorageClassUpdate (k/k#136822)",
-        is_in_mix=True,
     )
     SUSPENDED_JOBS_MUTABLE = Row(
         Release.V1_36,
         "A suspended Job may change its pods' resources and placement. Otherwise only the placement, before its first start.",
         "pkg/registry/batch/job/strategy.go, validationOptionsForJob",
-        is_in_mix=True,
         gates=("MutablePodResourcesForSuspendedJobs", "MutableSchedulingDirectivesForSuspendedJobs"),
     )
     RESTART_ALL_CONTAINERS = Row(
         Release.V1_36,
         "A restart rule may have the action `RestartAllContainers`, and a sidecar may have rules.",
         "pkg/apis/core/validation/validation.go, validateInitContainerRestartPolicy",
-        is_in_mix=True,
         gates=("RestartAllContainersOnContainerExits",),
     )
     INIT_RESIZE_RESTART_REJECTED = Row(
         Release.V1_36,
         "The resize policy `RestartContainer` is invalid in an init container that is no sidecar.",
         "pkg/apis/core/validation/validation.go, validateInitContainers",
-        is_in_mix=True,
     )
     POD_LEVEL_RESIZE = Row(
         Release.V1_36,
         "A pod with `spec.resources` may be resized.",
         "pkg/apis/core/validation/validation.go, ValidatePodResize",
-        is_in_mix=True,
         gates=("InPlacePodLevelResourcesVerticalScaling",),
     )
     MUTATING_POLICIES = Row(
         Release.V1_36,
         "MutatingAdmissionPolicies and their bindings can be created.",
         "pkg/features/kube_features.go",
-        is_in_mix=True,
         gates=("MutatingAdmissionPolicy",),
     )
     TEMPLATE_IMAGE_REFERENCE_REQUIRED = Row(
@@ -753,7 +527,6 @@ class Behaviour(Enum):
         Release.V1_37,
         "`seLinuxChangePolicy: MountOption` is valid in a pod. Otherwise only `Recursive` is.",
         "pkg/api/pod/util.go, useOnlyRecursiveSELinuxChangePolicy",
-        is_in_mix=True,
         gates=("SELinuxMount",),
     )
     STATIC_ADMISSION_NAMES_RESERVED = Row(
@@ -766,7 +539,6 @@ class Behaviour(Enum):
         Release.V1_35,
         "The roles `view`, `edit` and `system:node` also cover the Events of `events.k8s.io`.",
         "plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata/cluster-roles.yaml",
-        is_in_mix=True,
     )
     ROLES_COVER_TRUST_BUNDLES = Row(
         Release.V1_37,
@@ -848,8 +620,8 @@ class Feature(NamedTuple):
     """Whether a value of the field uses the feature."""
 
     def is_unmodelled_in(self, release: Release) -> bool:
-        """Return whether a release is in the range. The mix is in none, since the reference defines it."""
-        if release is MIXED or not release.is_at_least(self.first):
+        """Return whether a release is in the range."""
+        if not release.is_at_least(self.first):
             return False
         return self.last is None or self.last.is_at_least(release)
 

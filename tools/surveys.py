@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
     list_models,
     search_briefly,
 )
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release
 
 SELECTOR = {"matchLabels": {"app": "app"}}
 APART = {"podAntiAffinity": {fields.REQUIRED: [{"topologyKey": fields.HOSTNAME, "labelSelector": SELECTOR}]}}
@@ -77,7 +77,7 @@ def list_usual_models() -> list[str]:
 
 def main() -> None:
     """Write the file."""
-    faults = {MIXED: OF_MANIFESTS, **dict.fromkeys(SUPPORTED, OF_FAILURES)}
+    faults: dict[Release, tuple[str, ...]] = dict.fromkeys(SUPPORTED, OF_FAILURES)
     faults[DEFAULT_RELEASE] = tuple(dict.fromkeys((*OF_FAILURES, *OF_MANIFESTS)))
     lines = []
     for model in list_usual_models():

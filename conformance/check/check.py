@@ -507,7 +507,7 @@ def _check_stream(
         progress.events = checker.events
         progress.assumptions = checker.assumptions
         if isinstance(checker, OfRelease):
-            progress.release = checker.release.label
+            progress.release = checker.release.value
     if not (checker.events or rejections or account.gaps):
         raise InvalidInput(subject, None, "expected events after the first line, found none")
 

@@ -5,4 +5,4 @@ RENEW = "10s"
 RETRY = "2s"
 CLOCK_RATIO = 1
 RELEASES_LEASE = {"kube-controller-manager": False, "kube-scheduler": True}
-"""Whether a component releases its Lease when it exits (impl/release.py, MANAGERS_RELEASE_LEASES)."""
+"""Whether a component releases its Lease when it exits, with the default feature gates."""

@@ -12,8 +12,7 @@ from collections.abc import Collection, Sequence
 from kubeproof.conformance.operators.harness.in_process import RELEASE, STALE_LISTS
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
 from kubeproof.conformance.operators.harness.replacement import find_timer_flags
-from kubeproof.conformance.run.releases import GivenRelease, ReleaseChoice, choose_release, parse_release
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 
 def make_reference_command(
@@ -28,13 +27,6 @@ def make_reference_command(
     if stale_lists:
         flags.append(STALE_LISTS + ",".join(sorted(stale_lists)))
     return REFERENCE, *replaces, *flags, RELEASE + release
-
-
-def choose_twin(named: GivenRelease, version: str | None) -> ReleaseChoice:
-    """Return the release with which a component is compared. One that reports a version is never compared with the mix."""
-    if named == MIXED and parse_release(version):
-        named = None
-    return choose_release(named, [version])
 
 
 def is_modelled(release: Release, version: str | None, command: Sequence[str]) -> bool:

@@ -15,7 +15,6 @@ from dataclasses import replace
 from kubeproof.conformance.conform.campaign import ComponentCampaign, ComponentUnderTest, list_hazard_conditions
 from kubeproof.conformance.conform.components import Component, find_shipped, find_version
 from kubeproof.conformance.conform.forbidding import demand_hazard
-from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.scripts import make_script_plan
 from kubeproof.conformance.conform.versions import Unsupported
 from kubeproof.conformance.operators.ledger import DECIDED, Entry
@@ -33,6 +32,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, suggest_similar
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 KIND = "conform"
@@ -55,8 +55,8 @@ def check_component(name: str, subject: ComponentUnderTest, options: Options, li
     details |= result.details
     if campaign.probe and campaign.probe.fixed_ports:
         details.fixed_ports = [*campaign.probe.fixed_ports]
-    choice = choose_twin(campaign.operator.named_release, details.version or None)
-    details.release = choice.model.label
+    choice = choose_release(campaign.operator.named_release, [details.version or None])
+    details.release = choice.model.value
     return choice.mark(replace(result, subject=name, details=details))
 
 

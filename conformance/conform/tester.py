@@ -26,7 +26,7 @@ from kubeproof.conformance.conform.excuses.consequences import excuse_consequenc
 from kubeproof.conformance.conform.excuses.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.invariants import check_invariants
-from kubeproof.conformance.conform.reference import choose_twin, is_modelled, make_reference_command
+from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.conform.true_state import check_true_state
 from kubeproof.conformance.conform.versions import has_reference
@@ -43,6 +43,7 @@ from kubeproof.conformance.operators.oracles import (
 )
 from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
 from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release
@@ -69,7 +70,7 @@ class ComponentTester(Tester):
             record = outcome.record._replace(journal=(), unchecked_rules=unchecked)
             return self._add_findings(outcome, record)._replace(followers=self._find_followers(record))
         version = find_version(outcome.record)
-        release = choose_twin(self.operator.named_release, version).model
+        release = choose_release(self.operator.named_release, [version]).model
         is_known = is_modelled(release, version, self.operator.command)
         record, differences = explain_record(outcome.record, release, self.custom, is_modelled=is_known)
         outcome = self._add_findings(outcome, record._replace(journal=()))

@@ -1,7 +1,7 @@
 """The values of `--feature-gates` with which kube-apiserver behaves like the reference. Other values are rejected."""
 
 from kubeproof.impl.feature_gates import Decision, load_gates
-from kubeproof.impl.release import MIXED, SUPPORTED, Release
+from kubeproof.impl.release import SUPPORTED, Release
 
 ALWAYS_ON = ("StaleControllerConsistencyHPA",)
 """The reference has these features even in the releases that lack them."""
@@ -18,8 +18,7 @@ def find_supported_values(name: str, release: Release) -> set[bool]:
         return {gate.is_on(release), True}
     if gate.decision is Decision.IRRELEVANT:
         return {gate.is_on(supported) for supported in SUPPORTED}
-    if behaviours := gate.list_behaviours():
-        # The mix may differ from the release that it claims to be, and then takes both values.
-        return {gate.is_on(release), any(map(release.has, behaviours))}
-    # To name a default is the same as to omit it. And without a behaviour for the gate, the API server is that of the mix.
-    return {gate.is_on(release), gate.is_on(MIXED)}
+    if gate.list_behaviours():
+        return {gate.is_on(release)}
+    # To name a default is the same as to omit it. And without a behaviour for the gate, the API server is that of 1.36.
+    return {gate.is_on(release), gate.is_on(Release.V1_36)}

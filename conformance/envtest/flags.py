@@ -89,7 +89,7 @@ def read_flags(arguments: Arguments, release: Release = DEFAULT_RELEASE) -> Flag
         tls=_find_tls_files(arguments),
     )
     _check_feature_gates(arguments, release)
-    arguments.require_no_others(IRRELEVANT, FIXED | {"emulated-version": release.api.value})
+    arguments.require_no_others(IRRELEVANT, FIXED | {"emulated-version": release.value})
     _check_tls_files(arguments, flags.tls)
     return flags
 

@@ -208,6 +208,7 @@ def simulate(
     topology: str | None = None,
     workload: Names = (),
     release: GivenRelease = None,
+    fenced: bool | None = None,
     jobs: int | None = None,
     ray: str | None = None,
     time_limit_s: float | None = None,
@@ -248,6 +249,7 @@ def simulate(
         liveness=liveness,
         out=format_path(out),
         release=release,
+        fenced=fenced,
     )
     with open_execution(time_limit_s, memory_limit_mb, jobs, ray) as execution:
         return run_as_one(Simulated, make_jobs(options, execution), execution)

@@ -33,10 +33,10 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
-from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.framework.scheduling import NODES_MIN
 
+CRASHED_LEADERS = "A lost leader has crashed, and writes no more. For a paused one, see `kubeproof failover FILE --search`."
 NOT_RUN = {
     "CronJob": "its Jobs are not run",
     "ReplicationController": "its controller is not run",
@@ -106,7 +106,7 @@ def list_assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tup
         "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": has_drain,
         "A failed node never returns, and no administrator force-deletes its Node or its pods.": has_node_failure,
         _describe_control_plane(cluster.stoppages): has_node_failure,
-        _describe_successors(problem.release): "failover" in names,
+        CRASHED_LEADERS: "failover" in names,
         "The event failover alone means a failover during a rollout.": has_plain_failover,
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
@@ -195,14 +195,6 @@ def _describe_control_plane(stoppages: Stoppages) -> str:
     if plane.servers:
         return "etcd is outside the cluster, and survives. Without a control-plane node, pods run on but none is replaced."
     return "The control plane survives: the input has none of its nodes."
-
-
-def _describe_successors(release: Release) -> str:
-    if release.has(Behaviour.STALE_STARTS_ASSUMED):
-        return (
-            "A new leader may start with a stale cache, as without WatchListClient. With --release it starts as in that release."
-        )
-    return "A lost leader has crashed, and writes no more. For a paused one, see `kubeproof failover FILE --search`."
 
 
 def _list_dependency_assumptions(cluster: Cluster) -> Iterator[str]:

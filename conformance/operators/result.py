@@ -132,7 +132,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     else:
         message = decision.explain() or f"{claim}; {untested}"
     details = CampaignDetails(
-        release=campaign.operator.release.label,
+        release=campaign.operator.release.value,
         cluster_release=choose_release(campaign.operator.named_release).cluster_release,
         tests=len(entries),
         failed=len(campaign.ledger.list_with_status(Status.FAILED, Status.CONFIRMED)),

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.models.logic.hypotheses import Hypothesis, Version
 
 ETCD_SINCE = {Release.V1_33: "3.5.21", Release.V1_34: "3.6.5", Release.V1_35: "3.6.6", Release.V1_36: "3.6.8"}
@@ -27,9 +27,7 @@ class Releases(NamedTuple):
 
     @classmethod
     def of(cls, choice: ReleaseChoice) -> Releases:
-        """Return a release of Kubernetes with its etcd. The mix has only the fixes of its oldest part."""
-        if choice.model is MIXED:
-            choice = choose_release(Release.V1_34)
+        """Return a release of Kubernetes with its etcd."""
         installed = [Version.parse(version) for since, version in ETCD_SINCE.items() if choice.api_minor >= since.minor]
         return cls(Version.parse(choice.full_version), max(installed, default=OLDEST_ETCD), choice)
 

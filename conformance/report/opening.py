@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from msgspec import structs
 
 from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
-from kubeproof.impl.release import MIXED, MIXED_RANGE
 
 AFTER_RANDOM_WALKS = "search a small size exhaustively, since random steps can only find violations"
 
@@ -84,8 +83,6 @@ def get_field_label(field: str) -> str:
 def format_release(result: Result) -> str:
     """Return the release for which the reference has stood in, or nothing if the result has none."""
     label = getattr(result.details, "release", None)
-    if label == MIXED.label:
-        return f"components from Kubernetes {MIXED_RANGE}"
     return f"Kubernetes {label}" if label else ""
 
 

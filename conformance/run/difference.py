@@ -29,6 +29,11 @@ class ReplayMismatch(Exception):
         self.problem = f"{field}: expected {self.expected}, got {self.seen}"
         super().__init__(f"line {line}: {self.problem}")
 
+    def add_reason(self, reason: str) -> None:
+        """Append why the events differ."""
+        self.problem += f"; {reason}"
+        self.args = (f"line {self.line}: {self.problem}",)
+
     @classmethod
     def of(cls, line: int, expected: Event | None, seen: Event | None) -> ReplayMismatch:
         """Name the first field in which two events differ. None stands for the end of a Run."""

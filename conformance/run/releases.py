@@ -14,7 +14,7 @@ from typing import NamedTuple
 from msgspec import UNSET, UnsetType, structs
 
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
-from kubeproof.impl.release import DEFAULT_RELEASE, KNOWN, MIXED, PATCHES, SUPPORTED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, KNOWN, PATCHES, SUPPORTED, Release
 
 GivenRelease = str | float | None
 """A release as users write it. Without quotes, YAML and TOML read it as a number."""
@@ -112,8 +112,6 @@ def choose_release(
         return max(versions, key=lambda choice: (choice.minor, choice.patch or 0), default=DEFAULT_CHOICE)
     if isinstance(named, ReleaseChoice):
         return named
-    if named in (MIXED, MIXED.label):
-        return ReleaseChoice(MIXED)
     if choice := parse_release(named):
         return choice
     raise InvalidInput(where, None, f"{EXPECTED}, got {str(named)[:40]!r}")

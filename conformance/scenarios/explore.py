@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.catalogue import MAPS, SWEEP
+from kubeproof.conformance.catalogue import MAPS, OF_KUBERNETES, SWEEP
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore import known_steps, liveness, saving, symmetry
 from kubeproof.conformance.explore.checkpoint import EVERY_S, Checkpoint
@@ -69,8 +69,6 @@ from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import Rejection, explain_hypotheses, find_refinement_map, refine
 from kubeproof.conformance.scenarios.scenario import (
-    FIRST_REVISION,
-    LATEST_REVISION,
     Scenario,
     find_shipped,
     is_goal,
@@ -81,7 +79,6 @@ from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.impl.client.process import Unrest
-from kubeproof.impl.release import MIXED
 
 if TYPE_CHECKING:
     from kubeproof.conformance.scenarios.answers import AnyAnswers
@@ -261,7 +258,6 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
             # Which shortest counterexample is found first depends on when each step became known: begin without any.
             with suppress(LimitReached):
                 violation = _explore(Exploration(model, limits, exact=how.exact), limits) or violation
-        scenario = _accept_former_count(scenario, exploration.statistics.distinct, limits)
         is_violated = violation is not None
         lacking = (
             coverage.explain_narrow_bounds(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
@@ -294,7 +290,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
                 account.gaps.append(Gap(GapKind.UNCHECKED, NOTHING_TO_CHECK))
             account.used |= find_used(demands, account, scenario, exploration, limits)
         if violation is None and not lacking:
-            _compare_count(account, scenario, exploration.statistics.distinct)
+            _compare_count(account, name, scenario, exploration.statistics.distinct)
     except NoCounterexample as violated:
         account.findings.append(Finding(violated.broken.property.id, str(violated), step=violated.broken.depth))
         account.details.steps = violated.broken.depth
@@ -322,7 +318,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
     seconds = tables.learning_s if tables else 0.0
     if key and tables and computed > recalled:
         known_steps.keep(key, tables.steps)
-    as_pinned = scenario.get_pinned_count() in (None, exploration.statistics.distinct)
+    as_pinned = scenario.get_pinned_count() in (None, exploration.statistics.distinct) or _count_only_warns(name, scenario)
     has_all_specs = decide(account).not_judged.keys().isdisjoint(specs)
     account.details.bounds = coverage.describe_bounds(scenario, model, coverage.count_dropped_steps(exploration))
     account.details |= _collect_statistics(exploration) | ExplorationDetails(
@@ -343,7 +339,7 @@ def _search_scenario(name: str, scenario: Scenario, limits: Limits, how: How) ->
         account.details.sizes = dict(scenario.size)
         account.details.scenario = coverage.describe_scenario(scenario, model)
     if release := scenario.find_release():
-        account.details.release = release.label
+        account.details.release = release.value
         account.details.cluster_release = choose_release(scenario.release).cluster_release
     result = account.make_result(name, [*coverage.list_property_ids(model), *specs, *goals], time.perf_counter() - started)
     if result.verdict is Verdict.HOLDS and scenario.expected is Verdict.VIOLATED:
@@ -358,24 +354,6 @@ def _has_surprise_in_reference(scenario: Scenario, account: SearchAccount) -> bo
         return False
     first = account.findings[0]
     return not scenario.expects_violation(first.code or first.property)
-
-
-def _accept_former_count(scenario: Scenario, distinct: int, limits: Limits) -> Scenario:
-    """Return the scenario without a pinned count that was right for an earlier revision of the model of failover."""
-    pinned = scenario.get_pinned_count()
-    if pinned in (None, distinct) or scenario.system != "failover" or scenario.revision:
-        return scenario
-    for revision in range(FIRST_REVISION, LATEST_REVISION):
-        if revision == 2 and not scenario.invariants:  # Only invariants tell it from the third.
-            continue
-        former = msgspec.structs.replace(scenario, revision=revision).model()
-        if not former.is_whole:
-            return scenario
-        search = WholeExploration(former, limits)
-        _explore(search, limits)
-        if search.statistics.distinct == pinned:
-            return msgspec.structs.replace(scenario, distinct=[])
-    return scenario
 
 
 def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> list[str]:
@@ -548,11 +526,20 @@ def _conclude(account: SearchAccount, scenario: Scenario, exploration: Search, l
     account.findings += [Finding(id_, message, NOT_WITNESSED) for id_ in missed]
 
 
-def _compare_count(account: SearchAccount, scenario: Scenario, distinct: int) -> None:
+def _compare_count(account: SearchAccount, name: str, scenario: Scenario, distinct: int) -> None:
     pinned = scenario.get_pinned_count()
-    if pinned not in (None, distinct):
-        hint = " in the mix; a count of a real release needs `release`" if scenario.find_release() is MIXED else ""
-        account.add_other_count(f"expected {pinned} states at this size, got {distinct}{hint}")
+    if pinned in (None, distinct):
+        return
+    difference = f"expected {pinned} states at this size, got {distinct}"
+    if _count_only_warns(name, scenario):
+        account.details.other_count = f"{difference}; the count is for another version of the reference, so pin the new one"
+    else:
+        account.add_other_count(difference)
+
+
+def _count_only_warns(name: str, scenario: Scenario) -> bool:
+    """Return whether a user has pinned the states of the reference's Kubernetes, which each correction of that can change."""
+    return scenario.system in OF_KUBERNETES and find_shipped(name) is None
 
 
 def _conclude_independent(account: SearchAccount, search: WholeExploration) -> None:

@@ -18,6 +18,7 @@ import msgspec
 from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Message, Model, Narrated
+from kubeproof.conformance.run.former_mix import is_of_mix
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
@@ -28,15 +29,12 @@ from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
 from kubeproof.conformance.scenarios.scenario import (
-    FIRST_REVISION,
-    LATEST_REVISION,
-    Revision,
     Scenario,
     forbid_hazards,
     require_no_program,
     validate_scenario,
 )
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import Release
 
 WAY = "way"
 SENTENCE = "sentence"
@@ -65,13 +63,13 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     refines: list[str] | msgspec.UnsetType = msgspec.UNSET
     """The specification with the goal that the path misses."""
     release: GivenRelease | msgspec.UnsetType = msgspec.UNSET
-    """A Run of Kubernetes without one is of the mix."""
+    """A Run of Kubernetes without one is of the former mix (run/former_mix.py)."""
     given: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     """The user's workload, as the model of failover takes it."""
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     plane: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
-    revision: Revision | msgspec.UnsetType = msgspec.UNSET
-    """That of the model of failover. A Run without one is of the first."""
+    revision: int | msgspec.UnsetType = msgspec.UNSET
+    """Older Runs of the model of failover have it. It is ignored."""
     names: Names | msgspec.UnsetType = msgspec.UNSET
     """For a path by hand, the user's own name for each one that the model has invented."""
 
@@ -97,16 +95,17 @@ def write(
     options.plane = scenario.plane or msgspec.UNSET
     options.invariants = scenario.invariants or msgspec.UNSET
     options.names = {**names} or msgspec.UNSET
-    if scenario.system == "failover":
-        options.revision = scenario.revision or LATEST_REVISION
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _make_events(model, way, names))
 
 
-def read_header(header: Header, node: str | None = None, own: OwnModel | None = None) -> tuple[Scenario, list[int] | str]:
+def read_header(
+    header: Header, node: str | None = None, own: OwnModel | None = None, stand_in: Release | None = None
+) -> tuple[Scenario, list[int] | str]:
     """Read the scenario and the successors taken. InvalidInput if they are missing or cannot be explored.
 
     A Run starts no program and imports no file: the command line must name the `node` or the model that is the user's `own`.
+    One of the former mix gets the release `stand_in`, or else the default.
     """
     try:
         options = msgspec.convert(header.options, Options)
@@ -121,6 +120,10 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
     if not node:
         with locate_errors("options", {}):
             require_no_program(options.node)
+    if header.system in OF_KUBERNETES and is_of_mix(header.options):
+        options.release = stand_in
+        if header.system == "failover":  # The mix took the model with informers wherever it could.
+            options.options["prefers_informers"] = True
     scenario = Scenario(
         header.system,
         expected=Verdict.VIOLATED,
@@ -132,11 +135,10 @@ def read_header(header: Header, node: str | None = None, own: OwnModel | None = 
         refines=refines,
         forbid=options.forbid or [],
         node_options=options.node_options or {},
-        release=options.release or (MIXED if header.system in OF_KUBERNETES else None),
+        release=options.release or None,
         given=options.given or {},
         plane=options.plane or {},
         invariants=options.invariants or {},
-        revision=options.revision or (FIRST_REVISION if header.system == "failover" else None),
     )
     return validate_scenario("options", scenario), options.way
 
@@ -149,24 +151,32 @@ def read_names(header: Header) -> Mapping[str, str]:
         return {}
 
 
-def restore(scenario: Scenario, numbers: Sequence[int] | str, limits: Limits) -> tuple[Model, Way]:
+def restore(
+    scenario: Scenario, numbers: Sequence[int] | str, limits: Limits, *, may_end_early: bool = False
+) -> tuple[Model, Way]:
     """Return the model of a Run and its path, given what `read_header` has read. Raises InvalidInput."""
     if not isinstance(numbers, str):
         model = scenario.model()
-        return model, take(model, numbers, limits)
+        return model, take(model, numbers, limits, may_end_early=may_end_early)
     from kubeproof.conformance.scenarios.by_hand import UnboundedModel, parse_path  # It imports the failover model.
 
     unbounded = UnboundedModel(scenario)
     return forbid_hazards(unbounded.model, scenario.forbid), unbounded.take_all(parse_path(numbers), limits)
 
 
-def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
-    """Take the successors with these numbers, in the plain semantics. InvalidInput if there is no successor with a number."""
+def take(model: Model, numbers: Sequence[int], limits: Limits, *, may_end_early: bool = False) -> Way:
+    """Take the successors with these numbers, in the plain semantics.
+
+    A number without a successor raises InvalidInput, unless the path `may_end_early`. That is for a Run of Kubernetes, from
+    which a correction of the reference may have removed a step: the comparison of the events then names that step.
+    """
     way: list[tuple[Action, GlobalState]] = []
     state = make_initial_state(model)
     for number in numbers:
         limits.check()
         found = next(islice(generate_successors(model, state), number, None), None)
+        if found is None and may_end_early:
+            break
         if found is None:
             problem = f"expected the number of a successor, got {number}: the file does not fit this model, so save it anew"
             raise InvalidInput(f"options.way[{len(way)}]", None, problem)

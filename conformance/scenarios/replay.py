@@ -34,6 +34,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolati
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.former_mix import try_stand_ins
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
@@ -46,7 +47,7 @@ from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import OwnModel, import_model
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 REPLAY = "replay"
 RECORDED_SYSTEMS = ("apiserver", "etcd", "kubernetes", "elector")
@@ -75,8 +76,9 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     started = time.perf_counter()
     details = ReplayDetails(events=0, line=None, steps=None, evidence=[])
     account = Account()
-    try:
-        run = RunReader[Event](path, Event, read_blocks(path, limits))
+
+    def repeat(run: RunReader[Event], stand_in: Release | None) -> Result | None:
+        nonlocal details
         if _is_recording(run.header):
             return _check_recording(path, limits)
         if run.header.system == SPECIFICATION:
@@ -85,17 +87,22 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
             details |= replay_specification(path, run, model, limits)
             account.used.add(CUSTOM_MODEL)
         elif run.header.system == incidents.SYSTEM:
-            details |= manifests.replay_manifests(path, run, limits)
+            details |= manifests.replay_manifests(path, run, limits, stand_in)
         else:
             with nullcontext() if model is None else import_model(model) as own:
-                replayer = _choose_replayer(path, run.header, limits, node, own)
+                replayer = _choose_replayer(path, run.header, limits, node, own, stand_in)
                 account.used.update(replayer.used)
                 _compare(path, run, replayer, details)
-        if _is_of_kubernetes(run.header):
-            details.release = Release.parse(run.header.options.get("release") or MIXED).label
+        if is_of_kubernetes(run.header):
+            details.release = (stand_in or Release.parse(run.header.options["release"])).value
         account.checked.append(REPLAY)
         if _has_custom_mapping(run.header):
             account.gaps.append(Gap(GapKind.UNSETTLED, NO_MAPPING))
+        return None
+
+    try:
+        if (checked := try_stand_ins(path, read_blocks(path, limits), repeat, is_of_kubernetes)) is not None:
+            return checked
     except ReplayMismatch as different:
         account.findings.append(Finding(REPLAY, str(different)))
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
@@ -110,14 +117,17 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
 
 def restore_path(path: str) -> tuple[Model, recorded.Way] | None:
     """Return the model and the steps of a counterexample of a shipped system, or None unless its events recur."""
-    try:
-        run = RunReader[Event](path)
-        scenario, numbers = recorded.read_header(run.header)
-        model, way = recorded.restore(scenario, numbers, Limits())
+
+    def restore(run: RunReader[Event], stand_in: Release | None) -> tuple[Model, recorded.Way]:
+        scenario, numbers = recorded.read_header(run.header, stand_in=stand_in)
+        model, way = recorded.restore(scenario, numbers, Limits(), may_end_early=is_of_kubernetes(run.header))
         compare_path(Comparison(run), scenario, model, way)
+        return model, way
+
+    try:
+        return try_stand_ins(path, read_blocks(path), restore, is_of_kubernetes)
     except (InvalidInput, ReplayMismatch):
         return None
-    return model, way
 
 
 def _is_recording(header: Header) -> bool:
@@ -139,7 +149,8 @@ def _has_custom_mapping(header: Header) -> bool:
     return header.options.get("refines") == [recorded.CUSTOM_MAPPING]
 
 
-def _is_of_kubernetes(header: Header) -> bool:
+def is_of_kubernetes(header: Header) -> bool:
+    """Return whether the reference has made a Run as a release of Kubernetes."""
     return header.system in (*OF_KUBERNETES, incidents.SYSTEM) or header.options.get("simulation") == "cluster"
 
 
@@ -216,14 +227,16 @@ class Replayer(NamedTuple):
     used: Collection[Demand] = ()
 
 
-def _choose_replayer(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
+def _choose_replayer(
+    path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None, stand_in: Release | None
+) -> Replayer:
     """Return what repeats the Run with this header. Raises InvalidInput if the header is incomplete or invalid."""
     options = header.options
     try:
         if header.system == SWEEP:
-            return _make_branch_replayer(header, limits)
+            return _make_branch_replayer(header, limits, stand_in)
         if recorded.WAY in options:
-            return _make_counterexample_replayer(header, limits, node, own)
+            return _make_counterexample_replayer(header, limits, node, own, stand_in)
         name = options.get("simulation", header.system)
         if name in SIMULATIONS and (simulated := load_simulation(name).remake(options)) is not None:
             return Replayer(partial(_simulate, simulated, limits))
@@ -247,10 +260,10 @@ def _simulate(simulated: Callable[[Limits, Comparison], object], limits: Limits,
     return []
 
 
-def _make_branch_replayer(header: Header, limits: Limits) -> Replayer:
+def _make_branch_replayer(header: Header, limits: Limits, stand_in: Release | None) -> Replayer:
     from kubeproof.conformance.scenarios.sweeping import restore_branch  # It loads all of the reference.
 
-    write, sentences = restore_branch(header, limits)
+    write, sentences = restore_branch(header, limits, stand_in)
 
     def make(comparison: Comparison) -> list[AnyFinding]:
         comparison.have_descriptions = True
@@ -259,13 +272,17 @@ def _make_branch_replayer(header: Header, limits: Limits) -> Replayer:
     return Replayer(make, len(sentences), sentences)
 
 
-def _make_counterexample_replayer(header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Replayer:
-    scenario, numbers = recorded.read_header(header, node, own)
-    model, way = recorded.restore(scenario, numbers, limits)
+def _make_counterexample_replayer(
+    header: Header, limits: Limits, node: str | None, own: OwnModel | None, stand_in: Release | None
+) -> Replayer:
+    scenario, numbers = recorded.read_header(header, node, own, stand_in)
+    model, way = recorded.restore(scenario, numbers, limits, may_end_early=is_of_kubernetes(header))
     is_by_hand = isinstance(numbers, str)
 
     def make(comparison: Comparison) -> list[AnyFinding]:
         last = compare_path(comparison, scenario, model, way)
+        if not is_by_hand and len(way) < len(numbers):
+            raise ReplayMismatch(1, f"options.way[{len(way)}]", "the number of a successor", numbers[len(way)])
         if _has_custom_mapping(header):
             return []
         if is_by_hand:

@@ -18,7 +18,7 @@ from dataclasses import replace
 from functools import partial
 from itertools import takewhile
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Any
 
 import msgspec
 
@@ -35,13 +35,14 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.failures import SEARCH, Engine, explain_unknown_failure, find_id
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.former_mix import MIX
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import GivenRelease, check_release, choose_release, spell_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 FOLDER = Path(__file__).parent
 QUICK, FULL, BUGS = GROUPS = ("quick", "full", "bugs")
@@ -54,16 +55,12 @@ RELEASE = "release="
 """The setting for which `--release` stands."""
 OF_NODE = "node."
 """In `--set` and in a control, this prefix marks an option of the node."""
-FIRST_REVISION = 1
-LATEST_REVISION = 4
-Revision = Annotated[int, msgspec.Meta(ge=FIRST_REVISION, le=LATEST_REVISION)]
-"""A revision of the model of failover. A Run names its steps by their positions, so it replays only in its own."""
 
 
 class Pinned(msgspec.Struct, forbid_unknown_fields=True):
     """The number of distinct states at this size. For a violated scenario, only levels up to the violation count.
 
-    Sizes that are not in `size` are those of the scenario, and so is the `release`. If neither names one, it is the mix.
+    Sizes that are not in `size` are those of the scenario, and so is the `release`. If neither names one, it is the default.
     `expected` replaces the scenario's verdict in that release, as when the release has fixed its bug.
 
     With `since` in place of `release`, the count is also that of each later release, until another count of its size applies.
@@ -123,8 +120,6 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     """One workload of the `files`, as the model takes it. kubeproof writes this itself."""
     plane: dict[str, Any] = {}
     """The control plane of the `files`, likewise."""
-    revision: Revision | None = None
-    """The revision of the model of `failover` that has made a Run, likewise. Without one, it is the latest."""
 
     def format_settings(self) -> str:
         """Return the options and sizes that are in effect, as `--set` takes them."""
@@ -197,7 +192,6 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             "given": self.given,
             "plane": self.plane,
             "invariants": self.invariants,
-            "revision": self.revision,
             "bugs": self.bugs,
             "node": self.node,
             "leaves_out": _omit_goals(self.leaves_out),
@@ -219,7 +213,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             from kubeproof.conformance.nodes.catalogue import digest_program
 
             programs = digest_program(self.node)
-        inputs = self.given, self.plane, self.invariants, self.revision
+        inputs = self.given, self.plane, self.invariants
         release = self.find_release()
         return (self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, release, inputs)
 
@@ -339,7 +333,7 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None, files
 
 
 def load_in_default_release(name: str) -> Scenario:
-    """Load a scenario in the release that users get, even if its file selects another, as that of a documented bug does."""
+    """Load a scenario in the release that users get, even if its file selects another, as for a bug that has been fixed."""
     scenario = load(name)
     if scenario.find_release() in (None, DEFAULT_RELEASE):
         return scenario
@@ -444,7 +438,7 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", _omit_goals(scenario.leaves_out))):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
-    for field in ("files", "invariants", "given", "plane", "revision"):
+    for field in ("files", "invariants", "given", "plane"):
         if getattr(scenario, field) and "given" not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node
@@ -457,23 +451,17 @@ def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
 
 
 def _resolve_releases(scenario: Scenario) -> None:
-    """Check the releases of a scenario and of its counts. Documented bugs, and counts that name no release, are of the mix."""
-    has_bare_count = any(pinned.release is None and pinned.since is None for pinned in scenario.distinct)
-    needs_mix = scenario.bug or scenario.bugs or has_bare_count
+    """Check the releases of a scenario and of its counts. A count that names none is of the scenario's release."""
     if scenario.release is not None:
         scenario.release = _check_release(scenario, scenario.release, "release")
-    elif needs_mix and scenario.system in OF_KUBERNETES and not scenario.files:
-        scenario.release = MIXED.value
     for position, pinned in enumerate(scenario.distinct):
         if pinned.since is not None:
             where = f"distinct[{position}].since"
             pinned.since = _check_release(scenario, pinned.since, where)
             if pinned.release is not None:
                 raise InvalidInput(where, None, "expected either `since` or `release`, got both")
-            if choose_release(pinned.since).model is MIXED:
-                raise InvalidInput(where, None, "expected a real release; a count of the mix needs `release: mixed`")
         elif pinned.release is None:
-            pinned.release = scenario.release and choose_release(scenario.release).model.value
+            pinned.release = scenario.find_release()
         else:
             named = _check_release(scenario, pinned.release, f"distinct[{position}].release")
             pinned.release = choose_release(named).model.value
@@ -495,7 +483,7 @@ def _select_counts(scenario: Scenario) -> None:
 
 def _list_inherited_counts(counts: list[Pinned], release: Release | None) -> list[Pinned]:
     """Return the counts whose `since` is this release or an earlier one, the latest first."""
-    if release is None or release is MIXED:
+    if release is None:
         return []
     earlier = [pinned for pinned in counts if pinned.since and choose_release(pinned.since).api_minor <= release.minor]
     return sorted(earlier, key=lambda pinned: choose_release(pinned.since).api_minor, reverse=True)
@@ -646,6 +634,7 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
         lines = {field.replace("faults", "bugs", 1): line for field, line in lines.items()}
     with locate_errors(name, lines):
         scenario = convert(value, Scenario)
+        _replace_mix(scenario)
         if scenario.expected is not Verdict.VIOLATED and scenario.property is not None:
             raise InvalidInput("property", None, "expected `expected: violated` with the property that must be violated")
         if scenario.expected is not Verdict.VIOLATED and scenario.bug is not None:
@@ -655,6 +644,16 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
             if is_missing(file):
                 raise InvalidInput("files", None, f"{file}: cannot be read: No such file or directory")
     return scenario, lines
+
+
+def _replace_mix(scenario: Scenario) -> None:
+    """Let the default release stand in where a file names the former mix. Its counts yield to those of real releases."""
+    if scenario.release == MIX:
+        scenario.release = None
+    of_mix = [pinned for pinned in scenario.distinct if pinned.release == MIX]
+    scenario.distinct = [pinned for pinned in scenario.distinct if pinned.release != MIX]
+    if not scenario.distinct:
+        scenario.distinct = [msgspec.structs.replace(pinned, release=None) for pinned in of_mix]
 
 
 def _describe_missing_scenario(path: Path, name: str, error: Exception) -> str:

@@ -62,6 +62,7 @@ from kubeproof.conformance.systems.kubernetes.sweep.story import (
     tell_branch,
 )
 from kubeproof.conformance.workers.executor import Executor
+from kubeproof.impl.release import Release
 
 KEY_STEPS = 5
 """So many steps of a story fit on the first screen, besides its finding."""
@@ -117,7 +118,7 @@ def sweep_scenario(name: str, scenario: Scenario, limits: Limits, executor: Exec
         sweep=_summarize(plans or [_make_plan(scenario)], tally, fitted),
         complete=is_complete,
         observable=[_report_hazard(name, scenarios, id_, example) for id_, example in sorted(tally.hazards.items())] or UNSET,
-        release=choose_release(scenario.release).model.label,
+        release=choose_release(scenario.release).model.value,
         cluster_release=choose_release(scenario.release).cluster_release,
     )
     decision = decide(account)
@@ -196,7 +197,6 @@ def _require_fitting(scenario: Scenario) -> None:
         "leaves_out": scenario.leaves_out,
         "given": scenario.given,
         "plane": scenario.plane,
-        "revision": scenario.revision,
     }
     for key, is_given in unusable.items():
         if is_given:
@@ -336,13 +336,15 @@ def _list_sentences(events: Sequence[Event]) -> list[str]:
     return [str((event.args or {})[SENTENCE]) for event in events]
 
 
-def restore_branch(header: Header, limits: Limits) -> tuple[Callable[[LineSink], AnyFinding], list[str]]:
+def restore_branch(
+    header: Header, limits: Limits, stand_in: Release | None = None
+) -> tuple[Callable[[LineSink], AnyFinding], list[str]]:
     """Run a saved branch. Return a function that writes its Run and returns its finding, and its steps. Raises InvalidInput."""
     try:
         saved = msgspec.convert(header.options, SavedBranch)
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, str(error)) from None
-    scenario = Scenario(SWEEP, size=saved.size, options=saved.options, release=saved.release)
+    scenario = Scenario(SWEEP, size=saved.size, options=saved.options, release=stand_in or saved.release)
     scenario = replace(validate_scenario("options", scenario), given=saved.given, invariants=saved.invariants)
     plan = _make_plan(scenario)
     if saved.fault and saved.fault not in Branch(plan).survey(limits)[1]:

@@ -52,6 +52,6 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
     if scenario.system != "failover":
         account.details.scenario = coverage.describe_scenario(scenario, model)
     if release := scenario.find_release():
-        account.details.release = release.label
+        account.details.release = release.value
         account.details.cluster_release = choose_release(scenario.release).cluster_release
     return account.make_result(name, [*coverage.list_property_ids(model), *scenario.refines], time.perf_counter() - started)

@@ -146,7 +146,7 @@ def place(
         PlacedPod(str(attempt.workload), _name_pod(attempt), attempt.decision.node or None)
         for attempt in installed.attempts.values()
     ]
-    details.release = choice.model.label
+    details.release = choice.model.value
     details.cluster_release = choice.cluster_release
     details.ignored = dict(decoder.ignored)
     decision = decide(account)

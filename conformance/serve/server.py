@@ -41,7 +41,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.coordination import make_coordinator
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.node.stand_in import StandIn
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.store import Server
 
 SEED_BITS = 53
@@ -95,12 +95,11 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
             seed=seed,
             time=clock.time,
             revision=store.store.revision,
+            release=options.release,
             exact_definitions=True,
             exact_grace_periods=True,
             **access._asdict(),
         )
-        if options.release is not MIXED:
-            start.release = options.release
         if options.coordinates_elections:
             start.coordinates_elections = True
         settings = Settings(release=options.release, coordinates_elections=options.coordinates_elections)

@@ -158,7 +158,7 @@ class Discovery:
 
 def _describe_version(release: Release) -> Object:
     """Return the document at /version. Generated clients require the fields about the build, too."""
-    major, minor = release.api.split(".")
+    major, minor = release.split(".")
     return {
         "major": major,
         "minor": minor,

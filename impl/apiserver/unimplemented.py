@@ -108,8 +108,7 @@ class Unimplemented(Admission):
             context.warnings += list_warnings(write.value, kind.resource, subresource, kind.name, context)
             if kind.resource in TEMPLATES and not subresource:
                 context.warnings += list_warnings(template_of(write.value, kind.resource), "pods", "", "Pod", context)
-            # Simulated clusters keep their requests to the store, on which their seeds depend.
-            if kind.resource == "pods" and write.old is None and not context.is_simulated:
+            if kind.resource == "pods" and write.old is None:
                 yield from _warn_of_missing(write.value, context)
 
 

@@ -131,8 +131,6 @@ class Controller(NamedTuple):
     """Its name in `--controllers`, if its service account is that of another controller."""
     consistent_in: tuple[Resource, ...] = ()
     """Further collections in which it waits for its own writes, in the releases that give it a ConsistencyStore."""
-    runs_in: Callable[[Release], bool] = lambda _release: True
-    """Returns whether a release has it."""
     shares_reads: Callable[[Release], bool] = lambda _release: False
     """Returns whether, in a release, the keys that are due together share the responses to their reads (batches.py)."""
 
@@ -145,7 +143,7 @@ class Controller(NamedTuple):
     def counts_creations(self, release: Release) -> bool:
         """Return whether it only waits for as many new pods as it has created, which need not be the same ones."""
         has_consistency_store = bool(self.consistent_in) and release.has(Behaviour.OWN_WRITES_AWAITED)
-        return self.expects == (PODS,) and release.has(Behaviour.CREATIONS_COUNTED) and not has_consistency_store
+        return self.expects == (PODS,) and not has_consistency_store
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:

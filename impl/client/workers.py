@@ -21,7 +21,7 @@ from kubeproof.impl.client.requests import Object, Resource, collection_of
 from kubeproof.impl.client.times import relative
 from kubeproof.impl.client.view import Key, View, ViewState, key_of
 from kubeproof.impl.client.work_queue import DELAY_MAX_S, QueueState, WorkQueue
-from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 REPETITIONS_MAX = 600
 """A step spins if it sends the same request more often. The longest burst of equal requests creates 500 pods."""
@@ -79,7 +79,7 @@ class Workers:
         release: Release = DEFAULT_RELEASE,
     ) -> None:
         self.view, self._bugs, self.patience = View(release), bugs, patience
-        self._workers = [_Worker(each, self) for each in controllers if each.runs_in(release)]
+        self._workers = [_Worker(each, self) for each in controllers]
         self._first = {worker.controller.name: worker for worker in reversed(self._workers)}
         self._working: _Worker | None = None
         self._versions: dict[Resource, int] = {}
@@ -339,7 +339,7 @@ class _Worker:
         else:
             return
         self._written.setdefault(key, []).append(written)
-        if _removes_pod(request, response) and self._workers.view.release.has(Behaviour.REMOVED_PODS_AWAITED):
+        if _removes_pod(request, response):
             self._written[key].append(written._replace(uid=metadata["uid"]))
 
 

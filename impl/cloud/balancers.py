@@ -105,7 +105,7 @@ def update_backends(service: Object, backends: Backends) -> Generator[Read | Clo
     return not isinstance((yield UpdateLoadBalancer("/".join(key_of(service)), tuple(backends))), Refusal)
 
 
-def clean_up(service: Object, *, may_be_gone: bool) -> CloudWork:
+def clean_up(service: Object) -> CloudWork:
     """Delete the load balancer, then the finalizer, and then the status."""
     name = "/".join(key_of(service))
     if (yield from called(GetLoadBalancer(name))):
@@ -114,7 +114,7 @@ def clean_up(service: Object, *, may_be_gone: bool) -> CloudWork:
         others = [each for each in service["metadata"]["finalizers"] if each != FINALIZER]
         removal = {"$deleteFromPrimitiveList/finalizers": [FINALIZER], "$setElementOrder/finalizers": others}
         # The patch is a difference from the cached Service, so it may also remove finalizers that were added since.
-        yield from _patch(service, {"metadata": removal if others else {"finalizers": None}}, may_be_gone=may_be_gone)
+        yield from _patch(service, {"metadata": removal if others else {"finalizers": None}}, may_be_gone=False)
     yield from write_ingress(service, [])
 
 

@@ -13,13 +13,12 @@ from functools import partial
 from kubeproof.impl.client.controller import Change, Controller, Enqueue, Failed, Next, Remember, Watched, no_keys
 from kubeproof.impl.client.requests import NODES, SERVICES, Object, Resource
 from kubeproof.impl.client.view import Key, View, key_of
-from kubeproof.impl.cloud import balancers, merged_service_sync
+from kubeproof.impl.cloud import balancers
 from kubeproof.impl.cloud.balancers import NAME, RETRIES, needs_cleanup, wants_balancer
 from kubeproof.impl.cloud.bugs import NO_BUGS, Bugs
 from kubeproof.impl.cloud.calls import EnsureLoadBalancerDeleted, GetLoadBalancer
 from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.steps import CloudStep, CloudWork, Refused, called, in_cloud
-from kubeproof.impl.release import Behaviour, Release
 
 SYNCED_SERVICES = Resource(NAME, "syncedservices")
 """Each Service as its last sync has found it, whether or not that has succeeded (serviceCache)."""
@@ -59,7 +58,7 @@ def _ensure(view: View, service: Object, bugs: Bugs) -> CloudWork:
 
 def _clean_up(service: Object) -> CloudStep:
     try:
-        yield from balancers.clean_up(service, may_be_gone=False)
+        yield from balancers.clean_up(service)
     except Failed:
         # The delay that a provider requests is lost here, since the release does not wrap its error.
         return Next(after_s=RESYNC_S if needs_cleanup(service) else None, has_failed=True)
@@ -99,16 +98,11 @@ def _find_node_keys(_view: View, change: Change) -> Iterable[Key]:
     return (ALL_NODES,) if balancers.needs_node_sync(change) else ()
 
 
-def _has_two_workers(release: Release) -> bool:
-    return release.has(Behaviour.BACKENDS_SYNCED_SEPARATELY)
-
-
 def controllers(cloud: Cloud, bugs: Bugs = NO_BUGS) -> tuple[Controller, ...]:
-    """Return the two workers, and the one that replaces them in the mix of releases."""
-    worker = partial(Controller, NAME, expects=(), retries=RETRIES, runs_in=_has_two_workers)
+    """Return the two workers."""
+    worker = partial(Controller, NAME, expects=(), retries=RETRIES)
     of_services = Watched(SERVICES, partial(_find_service_keys, bugs)), Watched(NODES, no_keys)
     return (
         worker(of_services, in_cloud(cloud, partial(sync_service, bugs))),
         worker((Watched(NODES, _find_node_keys),), in_cloud(cloud, sync_nodes)),
-        merged_service_sync.controller(cloud, bugs)._replace(runs_in=lambda release: not _has_two_workers(release)),
     )

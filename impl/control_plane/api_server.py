@@ -36,7 +36,7 @@ from kubeproof.impl.control_plane.messages import (
     StoreWatch,
 )
 from kubeproof.impl.etcd.errors import ErrTimeout
-from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest, WatchResponse
 
@@ -45,7 +45,7 @@ ALL = b"\0"
 REQUEST_TIMEOUT_S = 60.0
 """The time after which a real release ends a request (--request-timeout)."""
 STORE_TIMEOUT_S = 15.0
-"""The time after which a request to etcd counts as lost in the mix."""
+"""The time after which a request to etcd counts as lost, with short timeouts."""
 RETRY_S = 1.0
 """The time between two attempts to read the whole store."""
 LATE_S = 3.0
@@ -115,10 +115,10 @@ class ApiServerProcess(Process):
         self.stores = stores
         self._observer, self._token_key, self._libraries = observer, token_key, libraries
         self._access = access
-        self._settings = Settings(release=release, coordinates_elections=coordinates_elections, exact_grace_periods=False)
+        self._settings = Settings(release=release, coordinates_elections=coordinates_elections)
         self.hooks: list[Process] = []
         """The controllers that run inside of it (post-start hooks)."""
-        self.store_timeout_s = REQUEST_TIMEOUT_S if release.has(Behaviour.DEFAULT_TIMEOUTS) else STORE_TIMEOUT_S
+        self.store_timeout_s = STORE_TIMEOUT_S if connections.has_short_timeouts else REQUEST_TIMEOUT_S
         self._random = Random(machine.world.stream(name).below(2**53))
         self._numbers = count()
         """They continue after a restart, so that no response of etcd to the former process is taken for one to this."""
@@ -291,9 +291,9 @@ class ApiServerProcess(Process):
     def after_stall(self, waiting: list[Action]) -> list[Action]:
         """Leave out requests that came while the server stood still: their clients may have been replaced meanwhile.
 
-        A real release carries them out.
+        That is a part of fencing. A real API server carries them out.
         """
-        if not self._settings.release.has(Behaviour.LEADERS_FENCED):
+        if not self.connections.is_fenced:
             return waiting
         calls = [each for each in waiting if each[2] and isinstance(each[2][0], Call)]
         for sender in {each[2][0].sender: None for each in calls}:

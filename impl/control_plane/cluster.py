@@ -26,7 +26,7 @@ from kubeproof.impl.control_plane.keepalive import StallingConnections
 from kubeproof.impl.control_plane.machine import BEGIN_S, Connections, Machine
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.control_plane.port import Port
-from kubeproof.impl.control_plane.program import Component, Elected
+from kubeproof.impl.control_plane.program import Component, Elected, adapt_election
 from kubeproof.impl.control_plane.store_port import StorePort
 from kubeproof.impl.controllers import DEFAULT as CONTROLLERS
 from kubeproof.impl.controllers.template_hash import Hashed, keep
@@ -39,7 +39,7 @@ from kubeproof.impl.etcd.server import ServerOptions
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.raft.bugs import Bugs as RaftBugs
-from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.configuration import DEFAULT as DEFAULT_CONFIGURATION
 from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.sim.network import Network
@@ -47,7 +47,7 @@ from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import Options as StoreOptions
 
 TICK_MS, ELECTION_TIMEOUT_MS = 200, 2000
-"""Those of etcd in the mix. Ticks cost time: these are for members that are farther from each other than in one data center."""
+"""Those of etcd with short timeouts. Ticks cost time: these are for members that are farther apart than in one data center."""
 
 
 API_SERVER = "kube-apiserver"
@@ -94,7 +94,7 @@ class Flags(NamedTuple):
     """The lease duration, renew deadline and retry period of components, in seconds. They are rounded to ticks."""
     heartbeat_ms: int = 100
     election_timeout_ms: int = 1000
-    """The timers of etcd in a real release."""
+    """The timers of etcd, unless the cluster has short timeouts."""
     has_pre_vote: bool = True
     syncs_in_parallel: bool = False
     """These two are as in MemberOptions."""
@@ -140,8 +140,19 @@ class Options(NamedTuple):
     hashed: Hashed = keep
     release: Release = DEFAULT_RELEASE
     endpoint: Endpoint = Endpoint()
-    """The load balancer of a real release. In the mix, clients try the API servers in turn."""
+    """The load balancer."""
     names: Names = Names()
+    has_short_timeouts: bool = False
+    """Whether failures are noticed sooner than in Kubernetes, so that a short run has more recoveries.
+
+    A silent connection breaks after 15 s, a watch is reopened after 1 s, and clients try the API servers in turn, without a load
+    balancer. Kubelets renew their Leases together and with the true time, so that a short grace period makes no node seem silent.
+    """
+    is_fenced: bool = False
+    """Whether a leader stops writing before another can start, which no release of Kubernetes guarantees.
+
+    It also releases only its own Lease, and a paused API server drops the requests that have waited.
+    """
 
 
 class Cluster:
@@ -150,20 +161,21 @@ class Cluster:
     def __init__(self, world: World, options: Options, observer: Observer) -> None:
         self.world, self.options = world, options
         self.network = Network(world, lambda *lost: self.connections.lost(*lost))
-        is_real = options.release.has(Behaviour.DEFAULT_TIMEOUTS)
-        self.connections: Connections = (StallingConnections if is_real else Connections)(world, self.network, options.release)
+        has_real_timeouts = not options.has_short_timeouts
+        connect = StallingConnections if has_real_timeouts else partial(Connections, has_short_timeouts=True)
+        self.connections: Connections = connect(world, self.network, options.release, is_fenced=options.is_fenced)
         count = options.masters
         masters = options.names.masters or [f"cp-{number}" for number in range(1, count + 1)]
         self.masters = [Machine(world, name, options.begin_s) for name in masters]
         external = options.names.members or [f"etcd-host-{number}" for number in range(1, count + 1)]
         hosts = [Machine(world, name, options.begin_s) for name in external] if options.has_external_etcd else self.masters
         store = replace(options.store, bugs=options.bugs.store)
-        if is_real:
+        if has_real_timeouts:
             store = replace(store, election_timeout_ms=options.flags.election_timeout_ms)
         server, entries = ServerOptions(store, options.quota_bytes, bugs=options.bugs.etcd), options.times.entries
         settings = MemberOptions(
             server,
-            tick_ms=options.flags.heartbeat_ms if is_real else TICK_MS,
+            tick_ms=options.flags.heartbeat_ms if has_real_timeouts else TICK_MS,
             snapshot_count=2 * entries,
             catch_up_entries=entries,
             applies_apart=options.applies_apart,
@@ -179,7 +191,7 @@ class Cluster:
         self.election_controllers = [ElectionController(server, coordinator) for server in self.servers] if coordinator else []
         self.address: Address = [server.name for server in self.servers]
         """Where kubelets and users reach the API."""
-        if is_real and self.servers:
+        if has_real_timeouts and self.servers:
             self.address = Balancer(Machine(world, "balancer", options.begin_s), self.connections, self.servers, options.endpoint)
             self.address.start()
         self.nodes = machines(options.nodes)
@@ -189,7 +201,7 @@ class Cluster:
             node.lease_s, node.waits_for_cloud = options.times.lease_s, options.flags.waits_for_cloud
             node.is_given_addresses = options.flags.allocate_node_cidrs
             node.kubelet_version = options.release.git_version
-            if options.release.has(Behaviour.INDEPENDENT_HEARTBEATS):
+            if has_real_timeouts:
                 node.phase = world.stream(f"{node.name}/phase").between(1, 100) / 100
         self.cloud = cloud_of(self.nodes)
         self.components = [each for number in numbers for each in self._components(number)]
@@ -270,16 +282,14 @@ class Cluster:
 
     def _election(self, number: int, lease: str) -> ElectionOptions:
         """How a component of a master competes for its Lease."""
-        release = self.options.release
         options = replace(
             ELECTION,
-            release_on_cancel=lease == SCHEDULER or release.has(Behaviour.MANAGERS_RELEASE_LEASES),
-            release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
-            release_only_own=not release.has(Behaviour.STALE_LEASE_RELEASED),
-            cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
+            # A controller manager keeps its Lease when it stops: ControllerManagerReleaseLeaderElectionLockOnExit is off.
+            release_on_cancel=lease == SCHEDULER,
             bugs=self.options.bugs.election,
             coordinated=self.options.flags.coordinator is not None and lease in (CONTROLLER_MANAGER, SCHEDULER),
         )
+        options = adapt_election(options, self.connections)
         if lease in self.options.flags.elections:
             options = set_timing(options, *self.options.flags.elections[lease])
         if self.options.flags.has_old_elections:

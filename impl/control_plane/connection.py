@@ -12,14 +12,13 @@ from kubeproof.impl.control_plane.api_server import NO_ANSWER
 from kubeproof.impl.control_plane.endpoint import Balancer
 from kubeproof.impl.control_plane.machine import RESET_MS, Process
 from kubeproof.impl.control_plane.messages import Call, Events, Reply
-from kubeproof.impl.release import Behaviour
 
 UNKNOWN_CODE = 500
 """From this code on, a request may have been carried out."""
 TIMEOUT_S = 30.0
 """The time after which a client gives up a request."""
 BACKOFF_S = 1.0
-"""The time after which a client opens a watch again that has ended with its connection, in the mix."""
+"""The time after which a client opens a watch again that has ended with its connection, with short timeouts."""
 BACKOFF_FIRST_S = 0.8
 BACKOFF_MAX_S = 30.0
 BACKOFF_RESET_S = 120.0
@@ -140,7 +139,7 @@ class Connection:
             return
         self._ending.add(number)
         wait_s = BACKOFF_S
-        if self._process.connections.release.has(Behaviour.DEFAULT_TIMEOUTS):
+        if not self._process.connections.has_short_timeouts:
             path = self._watches[number][0].path
             now = self._process.machine.now
             last_s, since = self._backoffs.get(path, (0.0, -inf))

@@ -8,24 +8,20 @@ from functools import partial
 from kubeproof.impl.client.candidate import DEFAULT, TICKS
 from kubeproof.impl.client.coordination import AS_RELEASED, CONTROLLER, make_coordinator
 from kubeproof.impl.control_plane.api_server import ApiServerProcess
-from kubeproof.impl.control_plane.program import Elected
+from kubeproof.impl.control_plane.program import Elected, adapt_election
 from kubeproof.impl.election import Options
 from kubeproof.impl.election.coordinator import Coordinator
-from kubeproof.impl.release import Behaviour
 
 
 class ElectionController(Elected):
     """Competes for a classic Lease through its own API server, with which it starts, pauses and exits."""
 
     def __init__(self, server: ApiServerProcess, coordinator: Coordinator = AS_RELEASED, timing: Options = DEFAULT) -> None:
-        machine, release = server.machine, server.connections.release
+        machine = server.machine
         options = replace(
-            timing,
+            adapt_election(timing, server.connections),
             request_timeout=TICKS,  # Its lock is given a renew deadline of 10 nanoseconds, and so has the shortest timeout.
             release_on_cancel=True,
-            release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
-            release_only_own=not release.has(Behaviour.STALE_LEASE_RELEASED),
-            cancel_before_release=release.has(Behaviour.LEADERS_FENCED),
         )
         start = make_coordinator(lambda: machine.wall, coordinator)
         super().__init__(f"{server.name}-elections", CONTROLLER, machine, server.connections, [server.name], start, options)

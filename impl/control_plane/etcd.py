@@ -41,12 +41,6 @@ class EtcdProcess(Process):
         """How long a sync of the disk takes."""
         self.fails_checks = False
         """Whether an injected fault fails the reads with which clients check it."""
-        self.awaits_readiness = False
-        """Whether, as the only member, it serves no client until it has committed an entry of its new term.
-
-        A real one first publishes itself through Raft (ReadyNotify). Without that wait it can return a stale read, which it
-        confirms without a quorum. Stored Runs of simulations lack the wait.
-        """
         self.apply_ms = 0
         """How long it takes to apply an entry."""
         self.lateness: Stream | None = None
@@ -170,7 +164,11 @@ class EtcdProcess(Process):
         return self.member, int(self.machine.now * 1000)
 
     def _is_ready(self, member: Member) -> bool:
-        if not self.awaits_readiness or len(self._members) != 1:
+        """Whether it serves clients. The only member first commits an entry of its new term, as by etcd's ReadyNotify.
+
+        Without that wait it could return a stale read, which it confirms without a quorum.
+        """
+        if len(self._members) != 1:
             return True
         raft = member.node.raft
         return self.is_leader and raft.log.match_term(raft.log.applied, raft.term)

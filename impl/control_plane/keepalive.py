@@ -29,10 +29,10 @@ class Stall:
 
 
 class StallingConnections(Connections):
-    """The connections of a real release (Behaviour.DEFAULT_TIMEOUTS)."""
+    """The connections with the timeouts of Kubernetes."""
 
-    def __init__(self, world: World, network: Network, release: Release) -> None:
-        super().__init__(world, network, release)
+    def __init__(self, world: World, network: Network, release: Release, *, is_fenced: bool = False) -> None:
+        super().__init__(world, network, release, is_fenced=is_fenced)
         self._stalls: dict[frozenset[str], Stall] = {}
         self._used_ms: dict[frozenset[str], int] = {}
 

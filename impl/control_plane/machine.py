@@ -17,7 +17,7 @@ BEGIN_S = 1_767_225_600.0
 RESET_MS = 2
 """The time after which a client notices that a process has ended whose machine still runs."""
 KEEPALIVE_MS = 15_000
-"""The time after which both sides of a connection notice that it is dead, in the mix. Real releases have keepalive.py."""
+"""The time after which both sides of a connection notice that it is dead, with short timeouts. Otherwise see keepalive.py."""
 
 
 STALL_MS = 1000
@@ -60,8 +60,19 @@ class Machine:
 class Connections:
     """The network between processes, whose connections break as a whole: no message is lost in the middle of a stream."""
 
-    def __init__(self, world: World, network: Network, release: Release = DEFAULT_RELEASE) -> None:
+    def __init__(
+        self,
+        world: World,
+        network: Network,
+        release: Release = DEFAULT_RELEASE,
+        *,
+        is_fenced: bool = False,
+        has_short_timeouts: bool = False,
+    ) -> None:
         self.release = release
+        self.is_fenced = is_fenced
+        self.has_short_timeouts = has_short_timeouts
+        """These two are as in the Options of the cluster."""
         self.network, self._world = network, world
         self.processes: dict[str, Process] = {}
         self._broken: set[frozenset[str]] = set()

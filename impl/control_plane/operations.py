@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from kubeproof.impl import release
 from kubeproof.impl.cloud import Behaviour
 from kubeproof.impl.cloud.resources import put, without
 from kubeproof.impl.control_plane.cluster import Cluster
@@ -90,7 +89,7 @@ def turn_on(cluster: Cluster, machine: Machine) -> None:
 def set_clock(cluster: Cluster, machine: Machine, ahead_s: float) -> None:
     """Set the wall clock of a machine wrong. A node whose clock goes back seems silent: only a later `renewTime` counts."""
     machine.ahead_s = ahead_s
-    if cluster.options.release.has(release.Behaviour.INDEPENDENT_HEARTBEATS):
+    if not cluster.options.has_short_timeouts:
         for node in cluster.nodes:
             if node.name == machine.name:
                 node.clock_s = ahead_s

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -15,7 +16,7 @@ from kubeproof.impl.control_plane.connection import Address, Connection, Shown
 from kubeproof.impl.control_plane.endpoint import Balancer
 from kubeproof.impl.control_plane.machine import Connections, Machine, Process
 from kubeproof.impl.election import Options as ElectionOptions
-from kubeproof.impl.release import Behaviour, Release
+from kubeproof.impl.release import Behaviour
 
 REACTION_S = 0.01
 """The time in which a component gathers news before it works."""
@@ -29,9 +30,21 @@ RESTART_S = 5.0
 """The time after which a program starts again that has ended itself."""
 
 
-def get_request_timeout(release: Release) -> float:
+def get_request_timeout(connections: Connections) -> float:
     """Return the seconds for which a component waits for a response."""
-    return TIMEOUT_S if release.has(Behaviour.LEADERS_FENCED) else REQUEST_TIMEOUT_S
+    return TIMEOUT_S if connections.is_fenced else REQUEST_TIMEOUT_S
+
+
+def adapt_election(options: ElectionOptions, connections: Connections) -> ElectionOptions:
+    """Return the options with which a leader of this cluster gives up its Lease."""
+    if connections.is_fenced:
+        return replace(options, release_on_cancel=True, release_retries=True, release_only_own=True, cancel_before_release=True)
+    return replace(
+        options,
+        release_retries=connections.release.has(Behaviour.LEASE_RELEASE_RETRIED),
+        release_only_own=not connections.release.has(Behaviour.STALE_LEASE_RELEASED),
+        cancel_before_release=False,
+    )
 
 
 class Work:
@@ -102,7 +115,7 @@ class Work:
         if self.is_stopped:
             self._requests = None
         elif self._may_write():
-            self._connection.send(request, self._go_on, get_request_timeout(self._process.connections.release))
+            self._connection.send(request, self._go_on, get_request_timeout(self._process.connections))
         else:
             self._process.after(GATE_S, self._send, request)
 
@@ -185,10 +198,10 @@ class Elected(Component):
     ) -> None:
         super().__init__(name, machine, connections, servers, start, period_s)
         self.lease, self._options = lease, options
-        self._is_fenced = connections.release.has(Behaviour.LEADERS_FENCED)
+        self._is_fenced = connections.is_fenced
         self._stream = machine.world.stream(f"{name}/election")
         self.candidate: Candidate | None = None
-        self.versions = (connections.release.git_version.removeprefix("v"), f"{connections.release.api.value}.0")
+        self.versions = (connections.release.git_version.removeprefix("v"), f"{connections.release}.0")
         """The binary and the emulation version in its LeaseCandidate, if its election is coordinated."""
         self.released: Callable[[bool], object] = lambda _: None
         """Called when a holder has to stop, with whether it requests the release of its Lease."""
@@ -239,7 +252,7 @@ class Elected(Component):
         return self.work is not None and not self.work.is_stopped
 
     def may_write(self) -> bool:
-        """Whether no other can lead by now. A real release does not ask."""
+        """Whether no other can lead by now. Only a fenced leader asks."""
         if not self._is_fenced:
             return True
         return self.candidate is not None and self.candidate.may_write(self.machine.now)
@@ -251,7 +264,7 @@ class Elected(Component):
         if self._is_fenced and self.leads and not self.candidate.leads:
             calls = []  # it does not release a Lease that it has lost: its last write may be under way
         send = self.connection.send
-        if self._options.request_timeout and self.connections.release.has(Behaviour.DEFAULT_TIMEOUTS):
+        if self._options.request_timeout and not self.connections.has_short_timeouts:
             send = partial(send, timeout_s=self._options.request_timeout / TICKS)
         for number, request in calls:
             send(named(request, f"{self.lease}/leader-election"), partial(self._received, number))

@@ -14,7 +14,6 @@ from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import Object, Resource, get, patch
 from kubeproof.impl.client.view import Key, View, by_controller, by_namespace, key_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
-from kubeproof.impl.release import Behaviour, Release
 
 GONE, INVALID = 404, 422
 
@@ -51,7 +50,6 @@ def list_orphans(view: View, resource: Resource, owner: Object) -> list[Object]:
 
 
 def claim(
-    release: Release,
     owner: Object,
     own: Resource,
     resource: Resource,
@@ -79,8 +77,9 @@ def claim(
             if not has_asked:
                 yield from _check_present(owner, own)
                 has_asked = True
-            if adopted := (yield from _adopt(owner, resource, value, finalizer, problems)):
-                claimed.append(_add_finalizer(value, finalizer) if release.has(Behaviour.ADOPTED_AS_CACHED) else adopted)
+            if (yield from _adopt(owner, resource, value, finalizer, problems)):
+                # The controller continues with the cached version, so its next update conflicts (controller_ref_manager.go).
+                claimed.append(_add_finalizer(value, finalizer))
     if problems:
         raise Failed(problems[0])
     return claimed

@@ -38,7 +38,6 @@ from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, latest_
 from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.template_hash import Hashed, TemplateHash, keep, template_hash
 from kubeproof.impl.controllers.ties import Pick, first
-from kubeproof.impl.release import Behaviour, Release
 
 BURST = 250
 """The most pods that one step creates or deletes."""
@@ -95,7 +94,7 @@ def _reconcile(
         yield from _count_collision(daemon_set)
         return Next(memory, has_failed=True)
     hash_ = labels_of(latest).get(REVISION_LABEL, "")
-    found = yield from claim(view.release, daemon_set, DAEMON_SETS, PODS, candidates(view, PODS, daemon_set))
+    found = yield from claim(daemon_set, DAEMON_SETS, PODS, candidates(view, PODS, daemon_set))
     placement = Placement(daemon_set, bugs)
     fits = {node["metadata"]["name"]: placement.fit(node) for node in view.all(NODES)}
     daemons = Daemons(daemon_set, hash_, fits, by_target(found), now)
@@ -117,14 +116,14 @@ def _reconcile(
             problem = str(error)
     # updateDaemonSetStatus reads the cache again, which usually has the new pods by then.
     status = _status(daemons._replace(pods=by_target([*found, *created])))
-    yield from _write_status(view.release, daemon_set, status, stage)
+    yield from _write_status(daemon_set, status, stage)
     waits = [each.since + each.delay_s - now for each in backoffs]
     waits.append(available_in_s(found, daemon_set["spec"].get("minReadySeconds", 0), now) or 0)
     after_s = min((wait for wait in waits if wait > 0), default=None)
     return Next(memory._replace(backoffs=tuple(sorted(backoffs))), after_s, has_failed=bool(problem))
 
 
-def _write_status(release: Release, daemon_set: Object, status: Object, stage: Stage) -> Work:
+def _write_status(daemon_set: Object, status: Object, stage: Stage) -> Work:
     """Write the counts if they have changed, or if the generation is not yet observed (storeDaemonSetStatus)."""
     cached = daemon_set["status"]
     observed = cached.get("observedGeneration", 0)
@@ -133,10 +132,7 @@ def _write_status(release: Release, daemon_set: Object, status: Object, stage: S
     if stage is Stage.STATUS:
         status = recounted
         kept += ("observedGeneration",)
-    if not release.has(Behaviour.DAEMON_COUNTS_MERGED):
-        if status != cached:
-            yield from force_status(DAEMON_SETS, daemon_set, status)
-    elif recounted != cached or observed < daemon_set["metadata"]["generation"]:
+    if recounted != cached or observed < daemon_set["metadata"]["generation"]:
         yield from force_status(DAEMON_SETS, daemon_set, status, kept)
 
 

@@ -48,7 +48,7 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hasher: TemplateHash, view: View, _memo
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
-    found = yield from claim(view.release, deployment, DEPLOYMENTS, REPLICA_SETS, candidates(view, REPLICA_SETS, deployment))
+    found = yield from claim(deployment, DEPLOYMENTS, REPLICA_SETS, candidates(view, REPLICA_SETS, deployment))
     if not is_deleted(deployment):
         deployment = yield from written(deployment, pause_or_resume(deployment, now))
     rollout = yield from update_newest(rollout_of(deployment, found), now)

@@ -82,7 +82,7 @@ def report(rollout: Rollout, now: float, release: Release, *, is_rolling: bool) 
     new = _with_availability(rollout, old | {"status": status}, now)
     if is_rolling:
         new = _with_progress(rollout, new, now)
-        new = _with_failure(rollout, new, release)
+        new = _with_failure(rollout, new)
     yield from written(old, new)
     found, deadline = condition(new, PROGRESSING), deadline_s(new)
     if not is_rolling or deadline is None or found is None or found["reason"] in (COMPLETE, TIMED_OUT):
@@ -144,7 +144,7 @@ def _has_progress(old: Object, new: Object) -> bool:
     return outdated(new) < outdated(old) or any(new.get(name, 0) > old.get(name, 0) for name in rising)
 
 
-def _with_failure(rollout: Rollout, deployment: Object, release: Release) -> Object:
+def _with_failure(rollout: Rollout, deployment: Object) -> Object:
     """Show why a ReplicaSet cannot create pods, first the newest."""
     replica_sets = rollout.old if rollout.newest is None else (rollout.newest, *rollout.old)
     failure = next((found for each in replica_sets if (found := condition(each, FAILURE))), None)
@@ -155,7 +155,7 @@ def _with_failure(rollout: Rollout, deployment: Object, release: Release) -> Obj
     if shown and (shown["status"], shown.get("reason")) == (failure["status"], failure.get("reason")):
         return deployment
     times = {"lastUpdateTime": failure["lastTransitionTime"]}
-    if shown and shown["status"] == failure["status"] and release.has(Behaviour.TRANSITION_TIMES_KEPT):
+    if shown and shown["status"] == failure["status"]:
         times["lastTransitionTime"] = shown["lastTransitionTime"]
     return _with_conditions(deployment, [*others, failure | times])
 

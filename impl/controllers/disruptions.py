@@ -9,7 +9,7 @@ from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.pods import condition
-from kubeproof.impl.release import Behaviour, Release
+from kubeproof.impl.release import Release
 
 
 def end_pod(
@@ -31,7 +31,7 @@ def end_pod(
     if reason:
         target = {"type": "DisruptionTarget", "status": "True", "reason": reason, "message": message}
         old = condition(pod, "DisruptionTarget")
-        if old is None or old["status"] != "True" or not release.has(Behaviour.TRANSITION_TIMES_KEPT):
+        if old is None or old["status"] != "True":
             target["lastTransitionTime"] = timestamp(now)
         change["conditions"] = [target | observe_generation(release, pod)]
     path = PODS.path(*key_of(pod))

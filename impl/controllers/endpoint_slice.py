@@ -145,8 +145,6 @@ def _write(
         if len(old) == 1 and old == owned and _is_empty(old[0], empty):
             return None
         plan.new.append(empty)  # without endpoints, one slice without ports is left
-    if is_deleted(service) and not view.release.has(Behaviour.SLICES_OF_DELETED_SERVICES_REUSED):
-        plan.new.clear()
     yield from written(plan, service["metadata"]["namespace"], pick, may_create=not is_deleted(service))
     return None
 

@@ -69,9 +69,7 @@ def _subsets(release: Release, service: Object, pods: Iterable[Object]) -> tuple
     by_port: defaultdict[str, set[Address]] = defaultdict(set)
     present = [pod for pod in pods if (publishes or not is_deleted(pod)) and services.addresses(pod, families[0])]
     with_sidecars = release.has(Behaviour.SIDECAR_PORTS_IN_ENDPOINTS)
-    by_readiness = sorted(present, key=lambda pod: not (publishes or is_ready(pod)))
-    by_address = release.has(Behaviour.ENDPOINTS_TRUNCATED_BY_ADDRESS)
-    for pod in present if by_address else by_readiness[:MOST]:
+    for pod in present:
         address = _address(service, pod, families[0], is_ready=publishes or is_ready(pod))
         texts = [_encode_port(*port.items()) for port in services.ports(service, pod, with_sidecars=with_sidecars)]
         for port in texts or ([""] if not service["spec"].get("ports") else []):
@@ -80,8 +78,8 @@ def _subsets(release: Release, service: Object, pods: Iterable[Object]) -> tuple
     for port, addresses in by_port.items():
         by_addresses[tuple(sorted(addresses))].append(port)
     groups = sorted(by_addresses)
-    is_complete = (sum(map(len, groups)) if by_address else len(present)) <= MOST
-    kept = _truncate(groups) if by_address and not is_complete else groups
+    is_complete = sum(map(len, groups)) <= MOST
+    kept = groups if is_complete else _truncate(groups)
     return [_subset(addresses, by_addresses[group]) for group, addresses in zip(groups, kept, strict=True)], is_complete
 
 

@@ -180,9 +180,7 @@ def _collect(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
     dependents = [each for _, each in _dependents(view, value)]
     if is_waited_for and dependents:
         if any(_waits(each) for each in dependents):
-            yield from _unblock(view.release, item, value)  # they own each other: nobody waits for anybody
-            if not view.release.has(Behaviour.CYCLES_DELETED_IN_ONE_SYNC):
-                return Next(has_failed=True)
+            yield from _unblock(item, value)  # they own each other: nobody waits for anybody
         yield from _delete(view.release, item, value, "Foreground")
     else:
         yield from _delete(view.release, item, value, _policy(value))
@@ -270,12 +268,10 @@ def _disown(item: Item, value: Object, owners: Collection[str]) -> Work:
     yield from _patch_owners(item, value, removals, kept)
 
 
-def _unblock(release: Release, item: Item, value: Object) -> Work:
-    """Let no owner wait for an object."""
+def _unblock(item: Item, value: Object) -> Work:
+    """Let no owner wait for an object. Only the references that block are patched (attemptToDeleteItem)."""
     unblocked = [one | {"blockOwnerDeletion": False} for one in _owners(value)]
-    changes = unblocked
-    if release.has(Behaviour.CYCLES_DELETED_IN_ONE_SYNC):
-        changes = [owner | {"blockOwnerDeletion": False} for owner in _owners(value) if owner.get("blockOwnerDeletion")]
+    changes = [owner | {"blockOwnerDeletion": False} for owner in _owners(value) if owner.get("blockOwnerDeletion")]
     yield from _patch_owners(item, value, changes, unblocked)
 
 

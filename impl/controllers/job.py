@@ -92,7 +92,7 @@ def _reconcile(
     finished = Finished(job["metadata"]["uid"])
     if memory == finished:
         return Next(finished)
-    pods = yield from claim(view.release, job, JOBS, PODS, _list_candidates(view, job), finalizer=FINALIZER)
+    pods = yield from claim(job, JOBS, PODS, _list_candidates(view, job), finalizer=FINALIZER)
     # The order of the cache decides between pods that have made equal progress.
     pods = [_drop_finalizers(pod) if key_of(pod) in expected.untracked else pod for pod in pick(pods, len(pods))]
     if "startTime" not in job["status"] and not job["spec"].get("suspend"):

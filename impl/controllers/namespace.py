@@ -68,10 +68,9 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
         return None
     age = now - seconds(found["metadata"]["deletionTimestamp"])
     remaining = yield from _empty(view.release, key.name, age)
-    reported = yield from _report(bugs, view.release, found, remaining, now)
+    yield from _report(bugs, view.release, found, remaining, now)
     if not remaining:
-        if not view.release.has(Behaviour.STALE_NAMESPACES_FINALIZED):
-            found = reported
+        # As in Kubernetes, this is the version from before the write of the status, so the first attempt conflicts.
         yield from _finalize(found)
         return None
     if any(each.is_unexpected for each in remaining):
@@ -82,34 +81,30 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
 
 def _empty(release: Release, name: str, age: float) -> Generator[Request, Response, list[Remaining]]:
     """Delete everything in a namespace that was deleted `age` seconds ago. A recent release waits for its pods first."""
-    pods = (yield from _try_delete(release, PODS, name, age)) if release.has(Behaviour.PODS_DELETED_FIRST) else None
+    pods = (yield from _try_delete(PODS, name, age)) if release.has(Behaviour.PODS_DELETED_FIRST) else None
     if pods and not pods.has_failed:
         return [pods]
     remaining = [pods]
-    for resource in (yield from _resources(release)):
+    for resource in (yield from _resources()):
         if not resource.plural:
             remaining.append(Remaining(resource, 0, Counter(), 0, has_failed=True))
         elif resource != PODS or not pods:
-            remaining.append((yield from _try_delete(release, resource, name, age)))
+            remaining.append((yield from _try_delete(resource, name, age)))
     return [each for each in remaining if each]
 
 
-def _try_delete(release: Release, resource: Resource, name: str, age: float) -> Generator[Request, Response, Remaining | None]:
+def _try_delete(resource: Resource, name: str, age: float) -> Generator[Request, Response, Remaining | None]:
     """Delete all objects of a kind. After an error, none counts as left."""
     try:
-        return (yield from _delete(release, resource, name, age))
+        return (yield from _delete(resource, name, age))
     except Failed:
-        if not release.has(Behaviour.FAILED_DELETIONS_SKIPPED):
-            raise
         return Remaining(resource, 0, Counter(), 0, has_failed=True)
 
 
-def _delete(release: Release, resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
+def _delete(resource: Resource, namespace: str, age: float) -> Generator[Request, Response, Remaining | None]:
     """Delete all objects of a kind. Returns what is left."""
     path = resource.path(namespace)
     items = (yield from sent(get(path)))["items"]
-    if not items and not release.has(Behaviour.EMPTY_COLLECTIONS_DELETED):
-        return None
     graces = [
         each["spec"].get("terminationGracePeriodSeconds") or 0 for each in items if resource == PODS and not has_ended(each)
     ]
@@ -132,13 +127,13 @@ def _delete_collection(path: str, items: list[Object]) -> Work:
         raise Failed(f"DELETE {path}: {response.code} {response.body.get('message', '')}")
 
 
-def _resources(release: Release) -> Generator[Request, Response, list[Resource]]:
+def _resources() -> Generator[Request, Response, list[Resource]]:
     """All kinds whose objects have a namespace and can be deleted, and one without a plural for each API that is down."""
     groups = (yield from sent(get("/apis")))["groups"]
     found = []
     for path in ("/api/v1", *[f"/apis/{each['preferredVersion']['groupVersion']}" for each in groups]):
         response = yield get(path)
-        if response.code == 503 and release.has(Behaviour.FAILED_DELETIONS_SKIPPED):
+        if response.code == 503:
             found.append(Resource(path, ""))
             continue
         if response.code >= 400:
@@ -150,10 +145,8 @@ def _resources(release: Release) -> Generator[Request, Response, list[Resource]]
     return found
 
 
-def _report(
-    bugs: Bugs, release: Release, value: Object, remaining: list[Remaining], now: float
-) -> Generator[Request, Response, Object]:
-    """Write what is left into the conditions of the namespace, and return it with its new version."""
+def _report(bugs: Bugs, release: Release, value: Object, remaining: list[Remaining], now: float) -> Work:
+    """Write what is left into the conditions of the namespace."""
     unexpected = [each for each in remaining if each.is_unexpected and each.resource.plural]
     undiscovered = ", ".join(each.resource.group_version for each in remaining if not each.resource.plural)
     remaining = [kind for kind in remaining if not kind.has_failed]
@@ -181,10 +174,7 @@ def _report(
     ]
     changed = with_conditions(value, wanted, timestamp(now))
     if changed["status"] != value["status"]:
-        response = yield from sent_unless_gone(replace(f"{NAMESPACES.path(*key_of(value))}/status", changed))
-        if response:
-            return value | {"metadata": response["metadata"]}
-    return value
+        yield from sent_unless_gone(replace(f"{NAMESPACES.path(*key_of(value))}/status", changed))
 
 
 def _finalizers(remaining: list[Remaining]) -> Counter[str]:

@@ -9,7 +9,6 @@ from kubeproof.impl.client.controller import Controller, Failed, Watched, Work
 from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, has_taint, patch_labels, swap_taints
-from kubeproof.impl.release import Behaviour
 
 EFFECT = "NoSchedule"
 TAINTS = {
@@ -33,15 +32,13 @@ def reconcile(view: View, _memory: None, key: Key, now: float) -> Work:
     wanted = [TAINTS[condition] for condition in conditions if condition in TAINTS]
     if node["spec"].get("unschedulable"):
         wanted.append(UNSCHEDULABLE)
-    if not view.release.has(Behaviour.TAINTS_ADDED_FIRST):
-        wanted = sorted({*wanted})
     known = {*TAINTS.values(), UNSCHEDULABLE}
     add = [(each, EFFECT) for each in wanted if not has_taint(node, (each, EFFECT))]
     try:
-        yield from swap_taints(view.release, node, now, add, [(each, EFFECT) for each in known.difference(wanted)])
+        yield from swap_taints(node, now, add, [(each, EFFECT) for each in known.difference(wanted)])
     except Failed:
-        if view.release.has(Behaviour.LABELS_DESPITE_FAILED_TAINTS):
-            yield from add_old_labels(node)
+        # The labels do not depend on the taints (doNodeProcessingPassWorker).
+        yield from add_old_labels(node)
         raise
     yield from add_old_labels(node)
 

@@ -19,7 +19,7 @@ from kubeproof.impl.client.view import View, by_node, key_of
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.node_taints import NOT_READY, UNREACHABLE, change_taints, has_taint, swap_taints
 from kubeproof.impl.controllers.options import Options
-from kubeproof.impl.controllers.pods import condition, is_ready
+from kubeproof.impl.controllers.pods import condition
 from kubeproof.impl.controllers.zones import EXCLUDED, FULL, NEW, Zone, rate_of, state_of, zone_of
 from kubeproof.impl.release import Behaviour
 
@@ -107,7 +107,7 @@ class Pass:
                 continue
             pods = {pod["metadata"]["uid"]: pod for pod in self._view.select(PODS, by_node, name)}
             new = [pod for uid, pod in pods.items() if sign.pods is not None and uid not in sign.pods]
-            if (yield from _mark_all(self._view, new, self._now)):
+            if (yield from _mark_all(new, self._now)):
                 self._signs[name] = sign._replace(pods=tuple(sorted(pods)))
 
     def _health(self, node: Object, last: Sign | None) -> Generator[Request, Response, str]:
@@ -156,7 +156,7 @@ class Pass:
 
     def _swap(self, node: Object, ready: str) -> Work:
         other = [taint for status, taint in EVICTING.items() if status != ready]
-        yield from swap_taints(self._view.release, node, self._now, [EVICTING[ready]], other)
+        yield from swap_taints(node, self._now, [EVICTING[ready]], other)
 
     def _adapt(self, are_ready: dict[str, list[bool]]) -> Work:
         """Evict nobody while all nodes of all zones are down: then it is the connection."""
@@ -191,7 +191,7 @@ def node_lifecycle(options: Options, bugs: Bugs) -> Controller:
 
 
 def _find_keys_of_pod(view: View, change: Change) -> tuple[str, ...]:
-    if change.old or not change.new or not _needs_mark(view, change.new) or not view.release.has(Behaviour.NEW_PODS_MARKED):
+    if change.old or not change.new or not _needs_mark(change.new):
         return ()
     node = view.get(NODES, ("", change.new["spec"].get("nodeName", "")))
     return ("nodes",) if node and _is_unready(node) else ()
@@ -205,8 +205,7 @@ def _is_unready(node: Object) -> bool:
 def _reconcile(options: Options, bugs: Bugs, view: View, memory: Memory | None, _key: str, now: float) -> Step:
     memory = memory or Memory(now, (), ())
     pass_ = Pass(options, bugs, view, memory, now)
-    if view.release.has(Behaviour.NEW_PODS_MARKED):
-        yield from pass_.mark_new_pods()
+    yield from pass_.mark_new_pods()
     if now >= memory.due:
         yield from pass_.look()
         return pass_.end(now + options.node_monitor_period)
@@ -220,20 +219,19 @@ def _renewal(lease: Object | None) -> str:
 
 def mark_pods(view: View, name: str, now: float) -> Generator[Request, Response, bool]:
     """Mark the cached pods of a node as not ready, and return whether that has succeeded for all (MarkPodsNotReady)."""
-    return (yield from _mark_all(view, view.select(PODS, by_node, name), now))
+    return (yield from _mark_all(view.select(PODS, by_node, name), now))
 
 
-def _needs_mark(view: View, pod: Object) -> bool:
+def _needs_mark(pod: Object) -> bool:
+    """Whether a pod has a condition `Ready` that is `True` or `Unknown` (MarkPodsNotReady)."""
     ready = condition(pod, "Ready")
-    if ready and view.release.has(Behaviour.UNKNOWN_READINESS_MARKED):
-        return bool(ready["status"] != "False")
-    return is_ready(pod)
+    return ready is not None and ready["status"] != "False"
 
 
-def _mark_all(view: View, pods: Iterable[Object], now: float) -> Generator[Request, Response, bool]:
+def _mark_all(pods: Iterable[Object], now: float) -> Generator[Request, Response, bool]:
     has_marked = True
     for pod in pods:
-        if _needs_mark(view, pod):
+        if _needs_mark(pod):
             response = yield replace(f"{PODS.path(*key_of(pod))}/status", _mark_unready(pod, now))
             if response.code >= 400 and response.code != 404:
                 has_marked = False

@@ -7,7 +7,6 @@ from collections.abc import Callable, Collection
 from kubeproof.impl.client.controller import Failed, Work, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, Object, get, patch_by_name
 from kubeproof.impl.client.times import timestamp
-from kubeproof.impl.release import Behaviour, Release
 
 PREFIX = "node.kubernetes.io/"
 NOT_READY, UNREACHABLE = f"{PREFIX}not-ready", f"{PREFIX}unreachable"
@@ -40,11 +39,8 @@ def change_taints(node: Object, now: float, add: Collection[Taint] = (), remove:
         yield from patch_taints(node["metadata"]["name"], change)
 
 
-def swap_taints(release: Release, node: Object, now: float, add: Collection[Taint], remove: Collection[Taint]) -> Work:
+def swap_taints(node: Object, now: float, add: Collection[Taint], remove: Collection[Taint]) -> Work:
     """Replace some taints with others (SwapNodeControllerTaint)."""
-    if not release.has(Behaviour.TAINTS_ADDED_FIRST):
-        yield from change_taints(node, now, add, remove)
-        return
 
     def renew(latest: Object) -> list[Object]:
         """A taint that the node has already gets a new time."""

@@ -87,7 +87,7 @@ def _reconcile(
     orphans = [*filter(is_active, list_orphans(view, PODS, replica_set))]
     pods: list[Object] = []
     if census is None or orphans:  # Only a step that may adopt, release or delete pods needs more than their numbers.
-        pods = yield from claim(view.release, replica_set, resource, PODS, view.project(*own, _keep_if_active) + orphans)
+        pods = yield from claim(replica_set, resource, PODS, view.project(*own, _keep_if_active) + orphans)
         census = _take_census(pods, *criteria)
     problem = ""
     if not is_expecting and not is_deleted(replica_set):

@@ -20,7 +20,6 @@ from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers.kinds import STORED, custom_kinds
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import has_ended
-from kubeproof.impl.release import Behaviour
 
 COUNTED = tuple([each for each in STORED if each.is_namespaced])
 DEVICES = ".deviceclass.resource.k8s.io/devices"
@@ -69,12 +68,12 @@ def _reconcile(period: float, view: View, _memory: None, key: Key, now: float) -
     hard = quota["spec"].get("hard") or {}
     used = {name: str(amount) for name, amount in _used(view, quota, hard, now).items()}
     status = quota.get("status") or {}
-    if view.release.has(Behaviour.UNKNOWN_KINDS_UNCOUNTED):
-        usages = [usage_of(kind.name) for kind in (*COUNTED, *custom_kinds(view)) if kind.is_namespaced]
-        counted = {
-            name: amount for name, amount in used.items() if name.endswith(DEVICES) or any(usage.counts(name) for usage in usages)
-        }
-        used = {name: amount for name, amount in (status.get("used") or {}).items() if name in hard} | counted
+    # A name that nothing counts, such as a kind that is not served, gets no usage instead of 0 (syncResourceQuota).
+    usages = [usage_of(kind.name) for kind in (*COUNTED, *custom_kinds(view)) if kind.is_namespaced]
+    counted = {
+        name: amount for name, amount in used.items() if name.endswith(DEVICES) or any(usage.counts(name) for usage in usages)
+    }
+    used = {name: amount for name, amount in (status.get("used") or {}).items() if name in hard} | counted
     if (status.get("hard") or {}, status.get("used") or {}) != (hard, used):
         path = f"{RESOURCE_QUOTAS.path(*key)}/status"
         yield from sent_unless_gone(replace(path, quota | {"status": {"hard": hard, "used": used}}))

@@ -32,7 +32,7 @@ def history_of(view: View, owner: Object, resource: Resource) -> Generator[Reque
     if resource == STATEFUL_SETS:
         # It lists them by its selector, and so never releases one (ListControllerRevisions).
         listed = [each for each in listed if selects(owner, each)]
-    found = yield from claim(view.release, owner, resource, CONTROLLER_REVISIONS, listed)
+    found = yield from claim(owner, resource, CONTROLLER_REVISIONS, listed)
     return sorted(found, key=lambda each: (each["revision"], each["metadata"]["creationTimestamp"], each["metadata"]["name"]))
 
 

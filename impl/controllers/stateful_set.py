@@ -131,7 +131,7 @@ def _reconcile(
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
-    found = yield from claim(view.release, stateful_set, STATEFUL_SETS, PODS, _list_candidates(view, stateful_set), is_member)
+    found = yield from claim(stateful_set, STATEFUL_SETS, PODS, _list_candidates(view, stateful_set), is_member)
     pods = {ordinal_of(pod): pod for pod in found}
     pods.pop(NO_ORDINAL, None)
     is_semantic &= view.release.has(Behaviour.REVISIONS_COMPARED_DECODED)
@@ -180,7 +180,7 @@ def _write_status(view: View, stateful_set: Object, status: Object) -> Generator
     key = key_of(stateful_set)
     while True:
         response = yield replace(f"{STATEFUL_SETS.path(*key)}/status", stateful_set | {"status": status})
-        if response.code != 409 or not view.release.has(Behaviour.STATEFUL_SET_STATUS_RETRIED):
+        if response.code != 409:
             return response
         cached = view.get(STATEFUL_SETS, key)
         if cached is None or cached == stateful_set:
@@ -263,7 +263,7 @@ def _create_pod(view: View, stateful_set: Object, ordinal: int, pod: Object) -> 
     if response.code < 400:
         yield from own_claims(view, stateful_set, ordinal, response.body, is_surplus=False)
         return
-    if response.code != 409 and view.release.has(Behaviour.CLAIMS_OF_REJECTED_PODS_OWNED):
+    if response.code != 409:  # The claims get their owner even if the pod is rejected, as by a quota (CreateStatefulPod).
         rejected = {"kind": "Pod", "metadata": pod["metadata"] | {"uid": ""}}
         yield from own_claims(view, stateful_set, ordinal, rejected, is_surplus=False)
     raise Failed(str(response.body.get("message", "")))
@@ -350,7 +350,7 @@ def _restore_identity(view: View, stateful_set: Object, ordinal: int, pod: Objec
     }
     response = yield replace(PODS.path(*key_of(changed)), changed)
     # The update of a pod that was just adopted conflicts. Its retry finds nothing left to do.
-    is_harmless = response.code == 409 and is_intact and view.release.has(Behaviour.ADOPTED_AS_CACHED)
+    is_harmless = response.code == 409 and is_intact
     if response.code >= 400 and not is_harmless:
         raise Failed(str(response.body.get("message", "")))
 

@@ -16,8 +16,7 @@ from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.disruptions import end_pod
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import taints_of
-from kubeproof.impl.controllers.pods import condition, is_deleted
-from kubeproof.impl.release import Behaviour
+from kubeproof.impl.controllers.pods import condition
 
 REASON = "DeletionByTaintManager"
 MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not for longer."
@@ -49,8 +48,6 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key
     node = view.get(NODES, ("", pod["spec"].get("nodeName") or "")) if pod else None
     if pod is None or node is None:
         return None
-    if is_deleted(pod) and not view.release.has(Behaviour.TERMINATING_PODS_EVICTED):
-        return None
     tolerated_s = tolerance_s(pod, node)
     if tolerated_s is None:
         return None
@@ -66,7 +63,7 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key
     marked = condition(latest, "DisruptionTarget") or {}
     # UpdatePodCondition does not compare observedGeneration.
     is_marked = marked.get("status") == "True" and marked.get("reason") == REASON
-    reason = "" if is_marked and view.release.has(Behaviour.TERMINATING_PODS_EVICTED) else REASON
+    reason = "" if is_marked else REASON
     yield from end_pod(view.release, fixes, latest, now, reason, MESSAGE, is_forced=bugs.evicted_pods_forgotten)
     return None
 

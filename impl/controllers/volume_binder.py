@@ -54,7 +54,6 @@ from kubeproof.impl.controllers.volume_plugins import (
     remove_finalizer,
 )
 from kubeproof.impl.controllers.volumes import BY_CONTROLLER, SELECTED_NODE, best_match, fits, is_for, refer_to_claim
-from kubeproof.impl.release import Behaviour, Release
 
 COMPLETED = "pv.kubernetes.io/bind-completed"
 """The claim names its volume."""
@@ -121,9 +120,8 @@ def _reconcile(
     value = view.get(*item)
     if value is None:
         return None
-    if view.release.has(Behaviour.IN_TREE_VOLUMES_MIGRATED):
-        migrate = migrate_volume if item.resource == PERSISTENT_VOLUMES else migrate_claim
-        value = yield from _update(value, migrate(value))
+    migrate = migrate_volume if item.resource == PERSISTENT_VOLUMES else migrate_claim
+    value = yield from _update(value, migrate(value))
     if item.resource == PERSISTENT_VOLUMES:
         if recycling is Recycling.RUNNING:
             return (yield from _await_recycler(bugs, view, value, period))
@@ -145,16 +143,16 @@ def _sync_pending(view: View, claim: Object, name_folder: Callable[[], str] | No
         volume = view.get(PERSISTENT_VOLUMES, ("", name))
         is_free = volume is not None and not volume["spec"].get("claimRef")
         if volume and (is_for(volume, claim) or (is_free and fits(claim, volume) and _has_same_class(volume, claim))):
-            yield from _bind(view.release, volume, claim)
+            yield from _bind(volume, claim)
         else:
-            yield from _set_claim_status(view.release, claim, "Pending", None)
+            yield from _set_claim_status(claim, "Pending", None)
         return
     class_ = view.get(STORAGE_CLASSES, ("", storage_class(claim)))
     waits = class_ is not None and class_.get("volumeBindingMode") == "WaitForFirstConsumer"
     reserved = view.select(PERSISTENT_VOLUMES, by_claim, key_of(claim))
     free = view.select(PERSISTENT_VOLUMES, free_by_class, storage_class(claim))
     if volume := best_match(claim, [*reserved, *free], waits_for_pod=waits):
-        yield from _bind(view.release, volume, claim)
+        yield from _bind(volume, claim)
     elif default := _default_class(view, claim):
         spec = claim["spec"] | {"storageClassName": default}
         yield from sent_unless_gone(replace(_path(claim), claim | {"spec": spec}))
@@ -165,7 +163,7 @@ def _sync_pending(view: View, claim: Object, name_folder: Callable[[], str] | No
         if requesting and driver == HOST_PATH and name_folder:
             yield from provision_host_path(requesting, class_, name_folder())
     else:
-        yield from _set_claim_status(view.release, claim, "Pending", None)
+        yield from _set_claim_status(claim, "Pending", None)
 
 
 def _request_volume(claim: Object, driver: str) -> Generator[Request, Response, Object | None]:
@@ -180,9 +178,9 @@ def _sync_bound(view: View, claim: Object) -> Work:
     """Complete a binding. A claim whose volume is gone, or belongs to another one, is lost for ever."""
     volume = view.get(PERSISTENT_VOLUMES, ("", claim["spec"].get("volumeName", "")))
     if volume and (not volume["spec"].get("claimRef") or volume["spec"]["claimRef"].get("uid") == claim["metadata"]["uid"]):
-        yield from _bind(view.release, volume, claim)
+        yield from _bind(volume, claim)
     elif claim["status"].get("phase") != "Lost":
-        yield from _set_claim_status(view.release, claim, "Lost", None)
+        yield from _set_claim_status(claim, "Lost", None)
 
 
 def _has_same_class(volume: Object, claim: Object) -> bool:
@@ -201,7 +199,7 @@ def _default_class(view: View, claim: Object) -> str:
 # ---- the binding
 
 
-def _bind(release: Release, volume: Object, claim: Object) -> Work:
+def _bind(volume: Object, claim: Object) -> Work:
     """Let a volume and a claim name each other. What is written already stays as it is."""
     before = volume["spec"].get("claimRef") or {}
     if before.get("uid") != claim["metadata"]["uid"]:
@@ -214,22 +212,21 @@ def _bind(release: Release, volume: Object, claim: Object) -> Work:
     if not wanted.items() <= _annotations(claim).items():
         named = claim | {"spec": claim["spec"] | {"volumeName": volume["metadata"]["name"]}}
         claim = yield from sent(replace(_path(claim), _annotated(named, wanted)))
-    yield from _set_claim_status(release, claim, "Bound", volume)
+    yield from _set_claim_status(claim, "Bound", volume)
 
 
-def _set_claim_status(release: Release, claim: Object, phase: str, volume: Object | None) -> Work:
+def _set_claim_status(claim: Object, phase: str, volume: Object | None) -> Work:
     status = {name: each for name, each in claim["status"].items() if name not in ("accessModes", "capacity")}
     status["phase"] = phase
     before = claim["status"].get("phase")
-    resumes = release.has(Behaviour.CLAIMS_RESUME_RESIZING)
-    if resumes and (volume is None or before == "Pending"):
+    if volume is None or before == "Pending":
         status.pop(ATTRIBUTES_CLASS, None)
     if volume:
         status["accessModes"] = volume["spec"]["accessModes"]
         status["capacity"] = claim["status"].get("capacity")
     if volume and before != phase:
-        status["capacity"] = _find_usable_capacity(volume) if resumes else volume["spec"]["capacity"]
-        if "volumeAttributesClassName" in volume["spec"] and (before == "Pending" or not resumes):
+        status["capacity"] = _find_usable_capacity(volume)
+        if "volumeAttributesClassName" in volume["spec"] and before == "Pending":
             status[ATTRIBUTES_CLASS] = volume["spec"]["volumeAttributesClassName"]
     if status != claim["status"]:
         yield from sent_unless_gone(replace(f"{_path(claim)}/status", claim | {"status": status}))
@@ -262,12 +259,12 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     if claim is None and _policy(volume) == "Recycle" and MIGRATED_TO not in _annotations(volume):
         return (yield from _recycle(view, volume, period))
     if claim is None:
-        yield from _release(view, volume)
+        yield from _release(volume)
     elif claim["spec"].get("volumeName") == volume["metadata"]["name"]:
         yield from _set_volume_phase(volume, "Bound")
     elif claim["spec"].get("volumeName"):
         if PROVISIONED_BY in _annotations(volume) and _policy(volume) == "Delete":
-            yield from _release(view, volume)
+            yield from _release(volume)
         else:
             yield from _unbind(volume)
     return None
@@ -284,10 +281,10 @@ def _claimant(bugs: Bugs, view: View, reference: Object) -> Generator[Request, R
     return found if found and found["metadata"]["uid"] == reference["uid"] else None
 
 
-def _release(view: View, volume: Object) -> Work:
+def _release(volume: Object) -> Work:
     """Keep the volume of a claim that is gone, for its data, or delete it. What cannot be deleted has failed."""
     volume = yield from _mark_released(volume)
-    if _policy(volume) != "Delete" or is_left_to_driver(view.release, volume):
+    if _policy(volume) != "Delete" or is_left_to_driver(volume):
         return
     if not can_delete(volume):
         yield from _set_volume_phase(volume, "Failed")

@@ -8,7 +8,6 @@ from __future__ import annotations
 import re
 
 from kubeproof.impl.client.requests import Object
-from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler.plugins.csi_migration import DRIVERS
 
 PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
@@ -63,17 +62,14 @@ def remove_finalizer(volume: Object, finalizer: str) -> Object:
     return _set_metadata(volume, finalizers=[other for other in finalizers if other != finalizer])
 
 
-def is_left_to_driver(release: Release, volume: Object) -> bool:
-    """Return whether the binder expects somebody else to delete a released volume."""
+def is_left_to_driver(volume: Object) -> bool:
+    """Return whether the binder expects somebody else to delete a released volume (findDeletablePlugin)."""
     annotations = volume["metadata"].get("annotations") or {}
-    if not release.has(Behaviour.IN_TREE_VOLUMES_MIGRATED):
-        if PROVISIONED_BY in annotations or "deletionTimestamp" in volume["metadata"]:
-            return True
-    elif MIGRATED_TO in annotations:
+    if MIGRATED_TO in annotations:
         return True
-    elif provisioner := annotations.get(PROVISIONED_BY):
+    if provisioner := annotations.get(PROVISIONED_BY):
         return not provisioner.startswith(BUILT_IN)
-    return "csi" in volume["spec"] and release.has(Behaviour.STATIC_VOLUMES_LEFT_TO_DRIVERS)
+    return "csi" in volume["spec"]
 
 
 def can_delete(volume: Object) -> bool:

@@ -9,37 +9,32 @@ See kubernetes, pkg/controller/volume/pvcprotection and pvprotection.
 from __future__ import annotations
 
 from collections.abc import Generator, Hashable, Iterable
-from functools import cache, partial
+from functools import partial
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent, sent_unless_gone
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object, Resource, get, replace
-from kubeproof.impl.client.view import Index, Key, View, key_of
+from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
-from kubeproof.impl.controllers.pods import has_ended, is_deleted
-from kubeproof.impl.release import Behaviour, Release
+from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.release import Behaviour
 
 CLAIM, VOLUME = "kubernetes.io/pvc-protection", "kubernetes.io/pv-protection"
 
 
-@cache
-def _index_by_claims(release: Release) -> Index:
-    """Return the index of the pods that have a node, by the claims that they use."""
-    is_done = _is_shut_down if release.has(Behaviour.EPHEMERAL_CLAIMS_HELD) else has_ended
-
-    def list_claims(pod: Object) -> Iterable[Hashable]:
-        metadata, spec = pod["metadata"], pod["spec"]
-        for volume in (spec.get("volumes") or ()) if spec.get("nodeName") else ():
-            if "persistentVolumeClaim" in volume:
-                yield Key(metadata["namespace"], volume["persistentVolumeClaim"]["claimName"])
-            elif "ephemeral" in volume and not is_done(pod):
-                yield Key(metadata["namespace"], f"{metadata['name']}-{volume['name']}")
-
-    return list_claims
+def _list_claims(pod: Object) -> Iterable[Hashable]:
+    """The index of the pods that have a node, by the claims that they use."""
+    metadata, spec = pod["metadata"], pod["spec"]
+    for volume in (spec.get("volumes") or ()) if spec.get("nodeName") else ():
+        if "persistentVolumeClaim" in volume:
+            yield Key(metadata["namespace"], volume["persistentVolumeClaim"]["claimName"])
+        elif "ephemeral" in volume and not _is_shut_down(pod):
+            yield Key(metadata["namespace"], f"{metadata['name']}-{volume['name']}")
 
 
 def _is_shut_down(pod: Object) -> bool:
+    """A pod that has only ended still holds its ephemeral claims (podIsShutDown)."""
     return is_deleted(pod) and pod["metadata"].get("deletionGracePeriodSeconds") == 0
 
 
@@ -50,10 +45,9 @@ def _claim_with_work(_view: View, change: Change) -> Iterable[Hashable]:
     return [] if is_settled else [key_of(change.value)]
 
 
-def _claims(view: View, change: Change) -> Iterable[Hashable]:
+def _claims(_view: View, change: Change) -> Iterable[Hashable]:
     """The claims that a pod does not use any more."""
-    by_claims = _index_by_claims(view.release)
-    old, new = [{*by_claims(each)} if each else set() for each in (change.old, change.new)]
+    old, new = [{*_list_claims(each)} if each else set() for each in (change.old, change.new)]
     return sorted(old - new, key=str)
 
 
@@ -67,21 +61,19 @@ def _protect_claim(bugs: Bugs, view: View, _memory: None, key: Key, _now: float)
 
 def _is_used(view: View, key: Key, claim: Object, bugs: Bugs) -> Generator[Request, Response, bool]:
     """Whether a pod uses a claim. Only the API server knows that there is none."""
-    by_claims = _index_by_claims(view.release)
-    if any(_may_use(view.release, pod, claim) for pod in view.select(PODS, by_claims, key)):
+    if any(_may_use(pod, claim) for pod in view.select(PODS, _list_claims, key)):
         return True
     if bugs.unseen_pods_missing:
         return False
     pods = (yield from sent(get(PODS.path(key.namespace))))["items"]
-    pods = [pod for pod in pods if _may_use(view.release, pod, claim)]
-    return any(key in by_claims(each) for each in pods)
+    pods = [pod for pod in pods if _may_use(pod, claim)]
+    return any(key in _list_claims(each) for each in pods)
 
 
-def _may_use(release: Release, pod: Object, claim: Object) -> bool:
+def _may_use(pod: Object, claim: Object) -> bool:
     """Whether a pod names or owns a claim. Its ephemeral volume never uses a stranger of the same name (VolumeIsForPod)."""
     names = [(volume.get("persistentVolumeClaim") or {}).get("claimName") for volume in pod["spec"].get("volumes") or ()]
-    is_own = claim["metadata"]["name"] in names or controller_of(claim) == pod["metadata"]["uid"]
-    return is_own or not release.has(Behaviour.EPHEMERAL_CLAIMS_HELD)
+    return claim["metadata"]["name"] in names or controller_of(claim) == pod["metadata"]["uid"]
 
 
 def _protect_volume(view: View, _memory: None, key: Key, _now: float) -> Work:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.framework import Plugin, Profile, Setting
 from kubeproof.impl.scheduler.framework.profile import implements
 from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration
@@ -76,8 +76,6 @@ class Configuration(NamedTuple):
 
 
 DEFAULT = Configuration()
-OF_MIX = DEFAULT.with_release(MIXED)
-"""The default of the exported schedulers, whose requests must stay the same for their callers."""
 
 
 class PluginSet(NamedTuple):

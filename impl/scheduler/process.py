@@ -12,7 +12,7 @@ from kubeproof.impl.client.informer import Informer
 from kubeproof.impl.client.process import Handle, Requests, Unrest, answered, named, sender
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.scheduler.bugs import AS_RELEASED, Bugs
-from kubeproof.impl.scheduler.configuration import OF_MIX, Configuration
+from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 from kubeproof.impl.scheduler.framework.plugin import Choose
 from kubeproof.impl.scheduler.scheduler import Call, Scheduler
 
@@ -38,7 +38,7 @@ class SchedulerProcess:
         choose: Choose,
         handle: Handle,
         notify: Callable[[], None],
-        configuration: Configuration = OF_MIX,
+        configuration: Configuration = DEFAULT,
         bugs: Bugs = AS_RELEASED,
     ) -> None:
         self.scheduler, self._choose = Scheduler(configuration, bugs, self._record), choose

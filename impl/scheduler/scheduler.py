@@ -17,7 +17,7 @@ from kubeproof.impl.scheduler.binding import Awaited, Binding, Point, go_on
 from kubeproof.impl.scheduler.bugs import NO_BUGS, Bugs
 from kubeproof.impl.scheduler.cache import Cache, CacheState
 from kubeproof.impl.scheduler.changes import matters, may_help
-from kubeproof.impl.scheduler.configuration import OF_MIX, Configuration
+from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 from kubeproof.impl.scheduler.framework import (
     Change,
     Decision,
@@ -91,7 +91,7 @@ class SchedulerState(NamedTuple):
 class Scheduler:
     """The state of one kube-scheduler, with a method for each step. Times are in seconds since 1970."""
 
-    def __init__(self, configuration: Configuration = OF_MIX, bugs: Bugs = NO_BUGS, notify: Notify = lambda *_: None) -> None:
+    def __init__(self, configuration: Configuration = DEFAULT, bugs: Bugs = NO_BUGS, notify: Notify = lambda *_: None) -> None:
         """Create a scheduler that has observed nothing. `notify` receives Events about pods, and affects no step."""
         self._bugs, self._notify = bugs, notify
         self._preempts_with_uid = configuration.preempts_with_uid
@@ -194,7 +194,9 @@ class Scheduler:
         )
 
     @classmethod
-    def restore(cls, state: SchedulerState, now: float, configuration: Configuration = OF_MIX, bugs: Bugs = NO_BUGS) -> Scheduler:
+    def restore(
+        cls, state: SchedulerState, now: float, configuration: Configuration = DEFAULT, bugs: Bugs = NO_BUGS
+    ) -> Scheduler:
         """Return a scheduler with this state."""
         scheduler = cls(configuration, bugs)
         scheduler._pods = {pod.key: pod for pod in state.pods}

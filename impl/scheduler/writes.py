@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.requests import PODS, delete, delete_by_name, patch, patch_by_name
-from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 
 PATCH_ATTEMPTS = 4
@@ -37,7 +37,7 @@ class Report(NamedTuple):
         if self.reason:
             condition = {"type": "PodScheduled", "status": "False", "reason": self.reason, "message": self.message}
             status = _with_condition(self.release, self.pod, condition, now)
-            if status and self.release.has(Behaviour.UNCHANGED_FIELDS_OMITTED):
+            if status:
                 old = _find_condition(self.pod, "PodScheduled")
                 changed = {field: value for field, value in status["conditions"][0].items() if old.get(field) != value}
                 status = {"conditions": [changed | {"type": "PodScheduled"}]}

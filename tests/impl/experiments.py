@@ -1,6 +1,6 @@
 """Experiments whose outcome differs between releases with and without a row of the table of releases."""
 
-from kubeproof.impl.release import KNOWN, MIXED, SUPPORTED
+from kubeproof.impl.release import KNOWN
 
 
 class Experiments(dict):
@@ -16,5 +16,5 @@ class Experiments(dict):
     def check(self, behaviour):
         run, having, lacking = self[behaviour]
         since = behaviour.value.since
-        assert run(since or MIXED) == having
-        assert run((MIXED, *KNOWN)[KNOWN.index(since)] if since else SUPPORTED[-1]) == lacking
+        assert run(since) == having
+        assert run(KNOWN[KNOWN.index(since) - 1]) == lacking

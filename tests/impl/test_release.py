@@ -1,4 +1,7 @@
-"""Each row of the table of releases has an experiment, whose outcome differs between releases with and without it."""
+"""Each row of the table of releases has an experiment, whose outcome differs between releases with and without it.
+
+Further experiments show details that all releases have.
+"""
 
 import json
 from contextlib import suppress
@@ -44,14 +47,13 @@ from kubeproof.impl.controllers.rollout import rollout_of
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.election import Options, Signal
-from kubeproof.impl.release import GATED_FIELDS, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
+from kubeproof.impl.release import GATED_FIELDS, KNOWN, RELEASED_BUGS, SUPPORTED, Behaviour, Release
 from kubeproof.impl.scheduler import Scheduler
 from kubeproof.impl.scheduler.changes import may_help
 from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import Change, PodInfo, Snapshot, schedule
 from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.sim.world import World
-from tests.conformance.manifests.test_stoppages import has_surplus_pod
 from tests.conformance.systems.kubernetes.model import lagging_managers
 from tests.impl.apiserver.test_releases import CONTAINERS, PORTS, WEB, WORKLOAD
 from tests.impl.apiserver.test_releases import EXPERIMENTS as OF_SERVER
@@ -65,6 +67,21 @@ NEW_TEMPLATE = {"template": {"metadata": {"annotations": {"version": "2"}}}}
 UNCOUNTED = ("count/foos.example.com", "count/nodes", "limits.example.com/gpu", "example.com/gpu")
 EXPERIMENTS = Experiments()
 experiment = EXPERIMENTS.add
+COMMON = {}
+"""The outcomes of the experiments that do not depend on the release."""
+
+
+def in_each_release(outcome):
+    def register(function):
+        COMMON[function] = outcome
+        return function
+
+    return register
+
+
+def test_each_row_differs_between_real_releases():
+    """A row that all releases have, or none, is only a switch that keeps a mistake in the reference."""
+    assert [row.name for row in Behaviour if len({release.has(row) for release in KNOWN}) == 1] == []
 
 
 @pytest.mark.long
@@ -75,7 +92,7 @@ def test_a_row_changes_what_the_reference_does(behaviour):
 
 # ---- in a cloud
 
-experiment(Behaviour.BACKENDS_SYNCED_SEPARATELY, having=1, lacking=0)(remove_a_service_without_its_finalizer)
+in_each_release(1)(remove_a_service_without_its_finalizer)
 experiment(Behaviour.NETWORK_REASON_OVERWRITTEN, having="RouteCreated", lacking="CalicoIsUp")(report_as_network_plugin)
 
 
@@ -96,12 +113,12 @@ def crash_a_scheduler(release):
     return reaches(release, "overcommitted_node", "replicas=2")
 
 
-@experiment(Behaviour.CREATIONS_COUNTED, having=3, lacking=2)
+@in_each_release(3)
 def resume_a_former_leader_after_a_deletion(release):
     return lagging_managers.resume_former_leader(lagging_managers.Server(WORKLOADS["replicaset"], 1, release), deletions=1)
 
 
-@experiment(Behaviour.REMOVED_PODS_AWAITED, having=1, lacking=2)
+@in_each_release(1)
 def hide_from_a_job_that_it_has_removed_a_pod(release):
     cluster = Cluster(release=release)
     cluster.send(requests.create(requests.SERVICE_ACCOUNTS.path("default"), {"metadata": {"name": "default"}}))
@@ -148,7 +165,7 @@ def copy_view(cluster, release, *resources):
     return view
 
 
-@experiment(Behaviour.STATEFUL_SET_STATUS_RETRIED, having=["99"], lacking=[])
+@in_each_release(["99"])
 def change_a_stateful_set_during_its_sync(release):
     cluster = Managed(release)
     cluster.create(STATEFUL_SETS, spec=WORKLOAD | {"replicas": 0})
@@ -173,7 +190,7 @@ def adopt_a_revision_without_defaults(release):
     return len(cluster.list(requests.CONTROLLER_REVISIONS))
 
 
-@experiment(Behaviour.DAEMON_COUNTS_MERGED, having={"conditions"}, lacking=set())
+@in_each_release({"conditions"})
 def change_the_status_of_a_daemon_set_during_its_sync(release):
     cluster = Managed(release)
     cluster.stop("manager")
@@ -187,7 +204,7 @@ def change_the_status_of_a_daemon_set_during_its_sync(release):
     return status.keys() & foreign
 
 
-@experiment(Behaviour.ADOPTED_AS_CACHED, having=409, lacking=200)
+@in_each_release(409)
 def adopt_a_replica_set(release):
     cluster = Managed(release)
     cluster.stop("manager")
@@ -200,7 +217,7 @@ def adopt_a_replica_set(release):
     return cluster.send(request).code
 
 
-@experiment(Behaviour.CLAIMS_OF_REJECTED_PODS_OWNED, having=True, lacking=False)
+@in_each_release(True)
 def deny_the_pod_of_a_stateful_set(release):
     cluster = Managed(release)
     cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": {"pods": "0"}})
@@ -221,7 +238,7 @@ def resync_a_service_without_ports(release):
     return any(endpoint_slices(Flags()).reconcile(view, None, Key("default", "web"), 0))
 
 
-@experiment(Behaviour.SLICES_OF_DELETED_SERVICES_REUSED, having="PUT", lacking="DELETE")
+@in_each_release("PUT")
 def relabel_a_deleted_service(release):
     cluster = Managed(release)
     cluster.create(requests.SERVICES, spec={"clusterIP": "None", "selector": WEB})
@@ -233,7 +250,7 @@ def relabel_a_deleted_service(release):
     return next(endpoint_slices(Flags()).reconcile(view, None, key, 0)).method
 
 
-@experiment(Behaviour.TERMINATING_PODS_EVICTED, having=True, lacking=False)
+@in_each_release(True)
 def taint_the_node_of_a_terminating_pod(release):
     view = View(release)
     key = Key("default", "web")
@@ -242,7 +259,7 @@ def taint_the_node_of_a_terminating_pod(release):
     return any(taint_eviction(AS_RELEASED).reconcile(view, None, key, 0))
 
 
-@experiment(Behaviour.TRANSITION_TIMES_KEPT, having=(False, ago(60)), lacking=(True, ago(5)))
+@in_each_release((False, ago(60)))
 def change_the_reasons_of_conditions(release):
     node = make("Node", "node", spec={"taints": [{"key": "broken", "effect": "NoExecute"}]})
     pod = make("Pod", spec={"nodeName": "node"}, status=holds("DisruptionTarget", reason="TerminationByKubelet"))
@@ -255,13 +272,13 @@ def change_the_reasons_of_conditions(release):
     return "lastTransitionTime" in condition(patch, "DisruptionTarget"), failure["lastTransitionTime"]
 
 
-@experiment(Behaviour.UNKNOWN_READINESS_MARKED, having=True, lacking=False)
+@in_each_release(True)
 def lose_the_node_of_a_pod_of_unknown_readiness(release):
     pod = make("Pod", spec={"nodeName": "node"}, status=holds("Ready", "Unknown"))
     return any(mark_pods(make_view(pod, release=release), "node", NOW))
 
 
-@experiment(Behaviour.NEW_PODS_MARKED, having=["/api/v1/namespaces/default/pods/web/status"], lacking=[])
+@in_each_release(["/api/v1/namespaces/default/pods/web/status"])
 def observe_a_ready_pod_on_a_broken_node(release):
     view = View(release)
     node = {"metadata": {"name": "a"}, "spec": {}, "status": {"conditions": [{"type": "Ready", "status": "False"}]}}
@@ -317,18 +334,6 @@ def stop_leader(release, lease):
     return world
 
 
-@experiment(Behaviour.MANAGERS_RELEASE_LEASES, having="", lacking="a")
-def stop_a_controller_manager(release):
-    world = stop_leader(release, "kube-controller-manager")
-    world.exchange("a")
-    return world.holder
-
-
-@experiment(Behaviour.STALE_STARTS_ASSUMED, having=True, lacking=False)
-def lose_the_leader_of_a_rollout(release):
-    return has_surplus_pod(release)
-
-
 def start_simulation(release, nodes=0):
     options = simulated.Options(1, nodes, without=("kube-controller-manager", "cloud-controller-manager"), release=release)
     cluster = simulated.Cluster(World(1), options, Unobserved())
@@ -336,7 +341,7 @@ def start_simulation(release, nodes=0):
     return cluster
 
 
-@experiment(Behaviour.LEADERS_FENCED, having=False, lacking=True)
+@in_each_release(True)
 def write_after_a_pause(release):
     cluster = start_simulation(release)
     (leader,) = cluster.components
@@ -346,12 +351,12 @@ def write_after_a_pause(release):
     return leader.may_write()
 
 
-@experiment(Behaviour.DEFAULT_TIMEOUTS, having=1000, lacking=2000)
+@in_each_release(1000)
 def read_the_election_timeout(release):
     return start_simulation(release).etcd[0].options.server.store.election_timeout_ms
 
 
-@experiment(Behaviour.INDEPENDENT_HEARTBEATS, having=-600, lacking=0)
+@in_each_release(-600)
 def set_the_clock_of_a_worker_back(release):
     cluster = start_simulation(release, nodes=1)
     set_clock(cluster, cluster.kubelets[0].machine, -600)
@@ -423,7 +428,7 @@ def suspend_a_job(release):
     return "startTime" in cluster.list(JOBS)[0]["status"]
 
 
-@experiment(Behaviour.TAINTS_ADDED_FIRST, having=[2, 1], lacking=[1])
+@in_each_release([2, 1])
 def cordon_a_node_that_has_recovered(release):
     cluster = Managed(release)
     node = {"metadata": {"name": "a"}, "spec": {"unschedulable": True}}
@@ -450,24 +455,24 @@ def delete_a_namespace(release):
     return writes
 
 
-@experiment(Behaviour.EMPTY_COLLECTIONS_DELETED, having=True, lacking=False)
+@in_each_release(True)
 def empty_a_namespace_without_pods(release):
     return ("pods", 200) in delete_a_namespace(release)
 
 
-@experiment(Behaviour.STALE_NAMESPACES_FINALIZED, having=[409, 200], lacking=[200])
+@in_each_release([409, 200])
 def finalize_a_namespace(release):
     return [code for name, code in delete_a_namespace(release) if name == "finalize"]
 
 
-@experiment(Behaviour.UNKNOWN_KINDS_UNCOUNTED, having={"count/pods"}, lacking={"count/pods", *UNCOUNTED})
+@in_each_release({"count/pods"})
 def limit_an_unknown_kind(release):
     cluster = Managed(release)
     cluster.create(requests.RESOURCE_QUOTAS, spec={"hard": dict.fromkeys(("count/pods", *UNCOUNTED), "1")})
     return {*cluster.list(requests.RESOURCE_QUOTAS)[0]["status"]["used"]}
 
 
-@experiment(Behaviour.STATIC_VOLUMES_LEFT_TO_DRIVERS, having="Released", lacking="Failed")
+@in_each_release("Released")
 def release_a_static_volume(release):
     cluster = Managed(release)
     spec = {
@@ -481,7 +486,7 @@ def release_a_static_volume(release):
     return cluster.writes[-1].new["status"]["phase"]
 
 
-@experiment(Behaviour.EPHEMERAL_CLAIMS_HELD, having=1, lacking=0)
+@in_each_release(1)
 def delete_the_ephemeral_claim_of_an_ended_pod(release, *, is_owned=True):
     cluster = Managed(release)
     claims = requests.PERSISTENT_VOLUME_CLAIMS
@@ -514,19 +519,19 @@ def bind_an_annotated_volume(release, annotations):
     return cluster.send(requests.get(volumes.path("", "a"))).body, *cluster.list(requests.PERSISTENT_VOLUME_CLAIMS)
 
 
-@experiment(Behaviour.IN_TREE_VOLUMES_MIGRATED, having="ebs.csi.aws.com", lacking=None)
+@in_each_release("ebs.csi.aws.com")
 def bind_an_in_tree_volume(release):
     volume, _ = bind_an_annotated_volume(release, {"pv.kubernetes.io/provisioned-by": "kubernetes.io/aws-ebs"})
     return volume["metadata"]["annotations"].get("pv.kubernetes.io/migrated-to")
 
 
-@experiment(Behaviour.CLAIMS_RESUME_RESIZING, having="1Gi", lacking="2Gi")
+@in_each_release("1Gi")
 def bind_a_growing_volume(release):
     _, claim = bind_an_annotated_volume(release, {"volume.alpha.kubernetes.io/pre-resize-capacity": "1Gi"})
     return claim["status"]["capacity"]["storage"]
 
 
-@experiment(Behaviour.CYCLES_DELETED_IN_ONE_SYNC, having=["PATCH", "DELETE"], lacking=["PATCH"])
+@in_each_release(["PATCH", "DELETE"])
 def collect_a_cycle(release):
     cluster = Cluster(release=release)
     maps = requests.CONFIG_MAPS
@@ -545,7 +550,7 @@ def collect_a_cycle(release):
     return [request.method for request in sent if request.method != "GET"]
 
 
-@experiment(Behaviour.ENDPOINTS_TRUNCATED_BY_ADDRESS, having=True, lacking=False)
+@in_each_release(True)
 def add_the_lowest_address_to_full_endpoints(release):
     view = View(release)
     key = Key("default", "web")
@@ -568,7 +573,7 @@ def manage_with_errors(release, fails):
     return cluster
 
 
-@experiment(Behaviour.FAILED_DELETIONS_SKIPPED, having=(404, ["ContentDeletionFailed"]), lacking=(200, []))
+@in_each_release((404, ["ContentDeletionFailed"]))
 def fail_to_delete_the_pods_of_a_namespace(release):
     cluster = manage_with_errors(release, lambda request: request.path == PODS.path("team"))
     cluster.send(requests.create(requests.NAMESPACES.path(""), {"metadata": {"name": "team"}}))
@@ -580,7 +585,7 @@ def fail_to_delete_the_pods_of_a_namespace(release):
     return account.code, [condition["reason"] for condition in conditions if condition["status"] == "True"]
 
 
-@experiment(Behaviour.LABELS_DESPITE_FAILED_TAINTS, having=True, lacking=False)
+@in_each_release(True)
 def fail_to_patch_taints(release):
     cluster = manage_with_errors(release, lambda request: b"taints" in request.body)
     cluster.send(requests.create(NODES.path(""), {"metadata": {"name": "a", "labels": {"kubernetes.io/os": "linux"}}}))
@@ -730,7 +735,7 @@ def delete_one_of_two_avoided_apps(release):
     return is_retried(release, make_pod("web", ["db", "cache"]), make_pod("db", nodeName="a"))
 
 
-@experiment(Behaviour.UNCHANGED_FIELDS_OMITTED, having={"type", "message"}, lacking={"type", "status", "reason", "message"})
+@in_each_release({"type", "message"})
 def reject_a_pod_again(release):
     scheduler = Scheduler(DEFAULT.with_release(release))
     status = {"conditions": [{"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": "earlier"}]}
@@ -766,7 +771,7 @@ def test_other_releases_are_rejected(given):
         Release.parse(given)
 
 
-@pytest.mark.parametrize(("release", "version"), [(Release.V1_34, "v1.34.3"), (Release.V1_37, "v1.37.2"), (MIXED, "v1.36.3")])
+@pytest.mark.parametrize(("release", "version"), [(Release.V1_34, "v1.34.3"), (Release.V1_37, "v1.37.2")])
 def test_the_server_reports_its_release(release, version):
     send = Cluster(release=release).send
     reported = send(requests.get("/version")).body
@@ -783,7 +788,7 @@ def test_the_table_names_what_exists():
             assert field in schema["types"][type_]["fields"]
 
 
-@pytest.mark.parametrize(("release", "is_known"), [(Release.V1_36, False), (MIXED, False), (Release.V1_37, True)])
+@pytest.mark.parametrize(("release", "is_known"), [(Release.V1_36, False), (Release.V1_37, True)])
 @pytest.mark.parametrize(("method", "name", "media_type"), [("POST", "", "json"), ("PATCH", "web", "apply-patch+yaml")])
 def test_a_gated_field_is_dropped_or_unknown(release, is_known, method, name, media_type):
     spec = CONTAINERS | {"volumes": [{"name": "scratch", "emptyDir": {"mode": 448}}]}
@@ -911,3 +916,12 @@ def place_two_sidecars_with_one_host_port(release):
     pods = [make_pod("first", nodeName="a", initContainers=[SIDECAR]), make_pod("second", initContainers=[SIDECAR])]
     snapshot = Snapshot.of_lists({"nodes": [make_node("a")], "pods": pods[:1]})
     return bool(schedule(DEFAULT.with_release(release).profiles[0], PodInfo(pods[1]), snapshot).node)
+
+
+# ---- what all releases have
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("run", COMMON, ids=lambda run: run.__name__)
+def test_a_detail_that_all_releases_have(run):
+    assert run(Release.V1_34) == COMMON[run]

@@ -40,15 +40,15 @@ def test_each_shipped_count_has_the_form_that_is_rewritten():
         (["5, release: 1.34", "6, since: 1.36"], [6, 6, 6, 6], ["6, since: 1.34"]),
         (["5, release: 1.34", "6, since: 1.36"], [5, 9, 6, 6], ["5, release: 1.34", "6, since: 1.36"]),
         (["5, since: 1.34", "6, since: 1.36, expected: holds"], [7] * 4, ["7, since: 1.34", "7, since: 1.36, expected: holds"]),
-        (["5, release: 1.36", "5, release: mixed"], [1, 2, 3, 4], ["3, release: 1.36", "8, release: mixed"]),
-        (["5, since: 1.36", "5, release: mixed"], [1, 2, 3, 3], ["3, since: 1.36", "8, release: mixed"]),
+        (["5, release: 1.36"], [1, 2, 3, 4], ["3, release: 1.36"]),
+        (["5, since: 1.36"], [1, 2, 3, 3], ["3, since: 1.36"]),
     ],
 )
 def test_releases_share_a_line_while_they_agree(tmp_path, monkeypatch, before, found, after):
     def format_file(lines):
         return "distinct:\n" + "".join(f"  - {{size: {{}}, states: {line}}}\n" for line in lines) + "refines: []\n"
 
-    states = dict.fromkeys(RELEASES, found[-1]) | dict(zip(RELEASES, found, strict=False)) | {"mixed": 8}
+    states = dict.fromkeys(RELEASES, found[-1]) | dict(zip(RELEASES, found, strict=False))
     monkeypatch.setattr(counts, "_count_states", lambda _path, _count, release: states[release])
     (tmp_path / "own.yaml").write_text(format_file(before))
     assert recount(tmp_path / "own.yaml") == format_file(after)

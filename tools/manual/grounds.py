@@ -15,7 +15,7 @@ from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario, load_in_default_release, read_comment
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.models import catalogue
 from kubeproof.models.expectations import LASTING
 from kubeproof.models.hypotheses import KNOWN_OUTCOMES
@@ -104,7 +104,7 @@ def _find_searches(names: Collection[str], proofs: Sequence[Proof]) -> Iterator[
         search = shown[name]
         if load_in_default_release(search.name).expected is Verdict.VIOLATED:
             story = search.story.partition(". ")[0].removesuffix(".") + "."
-            release = f" --release {DEFAULT_RELEASE}" if search.scenario.release == MIXED else ""
+            release = f" --release {DEFAULT_RELEASE}" if search.scenario.find_release() not in (None, DEFAULT_RELEASE) else ""
             needs_failover = search.scenario.system == "failover" and search.scenario.options.get("fault") != "none"
             yield Counterexample(name, story, f"kubeproof explore {search.name}{release}", needs_failover)
     # Each search of failovers looks for many hazards. One with a paused leader of the promise's own component reaches its hazard.

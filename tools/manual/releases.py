@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from kubeproof.impl.feature_gates import Decision, load_gates
-from kubeproof.impl.release import KNOWN, MIXED, SUPPORTED, Behaviour, Release
+from kubeproof.impl.release import KNOWN, SUPPORTED, Behaviour, Release
 from tools.manual.markdown import code, table
 
 
 def tabulate_behaviours() -> str:
     """Return the table of the releases that users can select."""
-    return _tabulate_differences(*SUPPORTED, MIXED)
+    return _tabulate_differences(*SUPPORTED)
 
 
 def tabulate_earlier_behaviours() -> str:

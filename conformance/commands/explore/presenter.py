@@ -115,6 +115,8 @@ class ExplorationPresenter(Presenter[ExplorationDetails]):
             outcome = "found none" if self.details.expected is Verdict.VIOLATED else "but all properties hold"
             sentence = f"expected {self._name_expectation()}, {outcome}"
             yield Problem(Heading.MISSED, sentence, places=locate_expectation(self.result), fixes=make_fixes(AFTER_MISS))
+        if self.details.other_count:
+            yield Problem(Heading.WARNING, self.details.other_count)
         yield from describe_hazards(locate_hazards(self.result), has_files=bool(self.details.searches))
 
     def describe_violations(self) -> Iterator[Problem]:

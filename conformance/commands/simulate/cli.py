@@ -21,14 +21,13 @@ from kubeproof.conformance.cli.options import (
     fill_options,
     jobs_option,
     make_list_option,
-    make_release_option,
+    release_option,
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.simulate.job import make_jobs
 from kubeproof.conformance.commands.simulate.options import DEFAULTS, SimulateOptions
 from kubeproof.conformance.run.output_kinds import SIMULATION
-from kubeproof.impl.release import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -95,7 +94,13 @@ def _complete_setting(_context: click.Context, _parameter: click.Parameter, inco
     metavar="FILE",
     help="Write the trace to FILE. With --spec, {seed} stands for the seed, and a name that ends in .itf.json selects ITF.",
 )
-@make_release_option(f"{DEFAULT_RELEASE}, and `mixed` with --bug")
+@click.option(
+    "--fenced/--no-fenced",
+    default=None,
+    help="Keep former leaders of `cluster` from writing, unlike in Kubernetes, and shorten its timeouts."
+    " Default: only with --bug and without --release.",
+)
+@release_option
 @jobs_option
 @cluster_option
 @add_engine_options

@@ -60,6 +60,7 @@ def _select_arguments(options: SimulateOptions, known: Container[str], what: str
         "liveness": options.liveness or None,
         "out": options.out,
         "release": options.release,
+        "fenced": options.fenced,
     }
     given = {name: value for name, value in arguments.items() if value is not None}
     for name in given:

@@ -38,12 +38,13 @@ class SimulateOptions(Options):
     liveness: bool = False
     out: str | None = None
     release: GivenRelease = None
+    fenced: bool | None = None
 
     kind = "simulation"
 
     @property
     def takes_default_release(self) -> bool:
-        """Whether the release of the configuration applies. Documented bugs need the mix."""
+        """Whether the release of the configuration applies. With a documented bug, it would turn fencing off."""
         return self.system == "cluster" and self.release is None and not self.bugs
 
     def list_outputs(self) -> Iterator[Output]:

@@ -221,7 +221,7 @@ class Groups:
             for run in other_runs:
                 shutil.rmtree(Path(str(run)).parent)
             seeds = format_count(len(changed), "seed")
-            message = f"{UNVIOLATED}, but the Run has changed for {seeds}, so stored Runs may not replay"
+            message = f"{UNVIOLATED}, but the Run has changed for {seeds}"
             return replace(changed[0], subject=RAFT_SEEDS, message=message, details=details)
         return _sum_up(RAFT_SEEDS, results, details)
 

@@ -1,7 +1,7 @@
-"""The simulations of `kubeproof verify --shipped`. Each must hold, and write the Run that its seed has always given.
+"""The simulations of `kubeproof verify --shipped`. Each must hold, and write the Run that is pinned for its seed.
 
-`kubeproof replay` repeats a stored simulation from its seed, so a change of the reference that alters a Run breaks the stored
-ones. A digest pins the Run of a seed, as a number of states pins a scenario. `python -m tools.seeds` writes the digests.
+A digest pins the Run of a seed, as a number of states pins a scenario, so that an unintended change of the reference is noticed.
+After an intended one, `python -m tools.seeds` writes the digests anew.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ from kubeproof.conformance.systems.raft.simulation.simulate import VARIED_EVENTS
 Simulation = Callable[[Limits, str], Result]
 """It writes its Run to the given path."""
 
-FENCED: dict[str, Any] = {"nodes": 5, "release": "mixed"}
-"""The mix fences its leaders, so any write of a former one reveals a mistake."""
+FENCED: dict[str, Any] = {"nodes": 5, "fenced": True}
+"""With fenced leaders, any write of a former one reveals a mistake."""
 FAILOVERS = "cluster, failovers"
 """In this simulation of the default release, the Lease of each elected component passes to another control-plane node."""
 SIMULATED: dict[str, tuple[str, dict[str, Any]]] = {
@@ -80,7 +80,7 @@ def check_pinned(name: str, simulate: Simulation, limits: Limits) -> Result:
     if hash_run(run) == json.loads(DIGESTS.read_text()).get(name):
         shutil.rmtree(run.parent)
         return replace(result, details=result.details | SimulationDetails(run=None))
-    message = f"{UNVIOLATED}, but this seed gives another Run than before, so stored Runs may not replay"
+    message = f"{UNVIOLATED}, but this seed gives another Run than before"
     decision = decide(Account([AS_EXPECTED], [Finding(AS_EXPECTED, message)]))
     return decision.make_summary(result.subject, result.kind, result.details, message=message, seconds=result.seconds)
 

@@ -7,7 +7,7 @@ from functools import cache
 from itertools import cycle
 from random import Random
 
-from kubeproof.conformance.conform.cluster.isolation import find_obstacle, list_fields
+from kubeproof.conformance.conform.cluster.isolation import find_obstacle
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
@@ -45,33 +45,32 @@ def make_case(generated: GeneratedPlan) -> Case:
     """Return the plan for some moves. Its setup omits what no step in a sandbox can refer to."""
     name = f"{generated.family}-{generated.number}"
     document = generated.write_document()
-    document["setup"] = [value for value in document["setup"] if _is_drawn(Step("patch", value))]
+    document["setup"] = [value for value in document["setup"] if not find_obstacle(Step("patch", value))]
     return Case(name, parse_plan(document, name), generated)
 
 
 def draw_case(empty: GeneratedPlan, release: Release, is_supported: Callable[[Step], bool]) -> Case:
     """Draw the moves of a plan."""
     family = load_families()[empty.family]
-    plan = make_case(empty).plan
+    case = make_case(empty)
+    plan = case.plan
+
+    def is_allowed(step: Step) -> bool:
+        return not find_obstacle(step) and (step.verb != "lose-node" or case.may_lose_nodes) and is_supported(step)
+
     needs = (*family.replaces, *family.needs, *ALWAYS_NEEDED)
     operator = plan.make_operator(())._replace(replaces=(), needs=needs, named_release=release)
     cluster = Cluster(operator, Snapshot(), DEFAULT.root_ca)
     cluster.converge()
     for manifest in plan.setup:
         apply(manifest, cluster.read)
-    chooser = MoveChooser(family, empty.seed, STEPS, lambda step: _is_drawn(step) and is_supported(step))
+    chooser = MoveChooser(family, empty.seed, STEPS, is_allowed)
     while step := chooser.choose_step(cluster):
         if step.verb != "wait":
             for request in list_requests(step, cluster):
                 cluster.read(request)
         _advance(cluster)
     return make_case(empty._replace(moves=tuple(chooser.moves)))
-
-
-def _is_drawn(step: Step) -> bool:
-    """Whether a generated plan may have a step. Lost nodes and RuntimeClasses would change the plans of pinned seeds."""
-    has_runtime = step.value.get("kind") == "RuntimeClass" or "runtimeClassName" in dict(list_fields(step.value))
-    return not (step.verb in ("lose-node", "revive-node") or has_runtime or find_obstacle(step))
 
 
 def _advance(cluster: Cluster) -> None:

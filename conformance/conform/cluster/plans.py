@@ -119,11 +119,15 @@ class Case(NamedTuple):
         steps = self.plan.steps if self.generated else self.steps
         return is_about_nodes or bool(self.plan.images) or any(map(needs_own_nodes, steps))
 
+    @property
+    def may_lose_nodes(self) -> bool:
+        """Whether it can have the step lose-node. For these controllers the Node would stay, and be unreachable for all."""
+        return {NODE_LIFECYCLE, TAINT_EVICTION}.isdisjoint(self.plan.replaces)
+
     def list_obstacles(self) -> Iterator[str]:
         """Yield what it uses that a client cannot test."""
         yield from filter(None, map(find_obstacle, self.steps))
-        # For these controllers the Node would stay, and count as unreachable for the whole cluster.
-        if {NODE_LIFECYCLE, TAINT_EVICTION}.intersection(self.plan.replaces):
+        if not self.may_lose_nodes:
             yield from ("the step lose-node in a test of unreachable nodes" for step in self.steps if step.verb == "lose-node")
         yield from (f"the component {name}" for name in self.plan.replaces if name not in load_probes())
         for invariant in self.plan.invariants:

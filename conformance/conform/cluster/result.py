@@ -30,7 +30,6 @@ from kubeproof.conformance.conform.cluster.sandbox import Testbed
 from kubeproof.conformance.conform.cluster.survey import list_unserved
 from kubeproof.conformance.conform.cluster.watches import Watches
 from kubeproof.conformance.conform.generated.plan import demand_family
-from kubeproof.conformance.conform.reference import choose_twin
 from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.operators.demands import account_for_images, collect_images
 from kubeproof.conformance.operators.options import Options
@@ -49,6 +48,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.output_kinds import PLAN, RUN
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -86,7 +86,7 @@ def check_cluster(
         served = api.discover()
         _require_testable(target, served)
         version = api.read_version()
-        choice = choose_twin(target.release, version)
+        choice = choose_release(target.release, [version])
         release = choice.controllers
         with closing(Watches(api, served)) as watches:
             nodes = f"pods that run {target.image}" if target.image else "simulated nodes"

@@ -16,8 +16,6 @@ from kubeproof.conformance.operators.harness.scripts import find_due_rules, load
 from kubeproof.conformance.run.findings import Excuse, Finding, Version, apply_excuses
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
-from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
-from kubeproof.impl.release import MIXED, Release
 
 
 class Scene:
@@ -111,8 +109,6 @@ def identify_release(operator: Operator, record: Record) -> Version | None:
         return 1, operator.minor
     if operator.command[0] != REFERENCE:
         return parse_version(operator.named_release)
-    if operator.release is MIXED:
-        return parse_version(Release.V1_36 if SCHEDULER in operator.replaces else Release.V1_34)
     return parse_version(operator.release)
 
 

@@ -122,7 +122,7 @@ def _summarize(campaign: GeneratedCampaign) -> ComponentDetails:
     return ComponentDetails(
         component=campaign.subject.component.name,
         version=campaign.runner.version,
-        release=campaign.runner.release.label,
+        release=campaign.runner.release.value,
         cluster_release=campaign.runner.choice.cluster_release,
         seed=campaign.generation.seed,
         tests=len(trials),

@@ -25,7 +25,7 @@ from kubeproof.conformance.conform.generated.excusing import REWRITES_MAX, check
 from kubeproof.conformance.conform.generated.grammar import Family, build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
-from kubeproof.conformance.conform.reference import choose_twin, is_modelled, make_reference_command
+from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.conform.tester import add_refinement
 from kubeproof.conformance.conform.versions import Unsupported, has_reference, require_features
 from kubeproof.conformance.operators.effects import Effect
@@ -41,7 +41,7 @@ from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
 from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.releases import ReleaseChoice, choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.apiserver.strategy import Object
@@ -80,7 +80,7 @@ class Runner:
     @property
     def choice(self) -> ReleaseChoice:
         """The program's release, and the nearest one that is modelled."""
-        return choose_twin(self.named_release, self.version)
+        return choose_release(self.named_release, [self.version])
 
     @property
     def release(self) -> Release:

@@ -20,7 +20,7 @@ from kubeproof.conformance.run.ndjson import explain_validation_error, read_bloc
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.scenarios.scenario import FIRST_REVISION, Scenario
+from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
 from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
@@ -125,9 +125,7 @@ def _compile_invariant(scenario: Scenario, name: str) -> Callable[[Sequence[Obje
     if name not in scenario.invariants:
         return None
     given = msgspec.convert(scenario.given, Given)
-    invariants = conditions.Invariants(
-        {name: scenario.invariants[name]}, given, is_first_revision=scenario.revision == FIRST_REVISION
-    )
+    invariants = conditions.Invariants({name: scenario.invariants[name]}, given)
     return lambda objects: invariants.holds_for_real(name, objects)
 
 

@@ -63,8 +63,7 @@ class Version(NamedTuple):
 
 def parse_version(given: str | float | None, distribution: str | None = None) -> Version:
     """Read a version. Raises InvalidInput."""
-    choice = choose_release(given)
-    return Version(choice._replace(model=choice.model.api), distribution or "kubeadm")
+    return Version(choose_release(given), distribution or "kubeadm")
 
 
 def parse_minor(given: str | float) -> int:

@@ -90,7 +90,7 @@ def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Search
         assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],
         not_modelled=[*dict.fromkeys(_list_omitted_delays(done)), *plan.not_modelled],
         invariants={each.name: Place("", each.file, each.line) for each in cluster.invariants if each.line} or UNSET,
-        release=cluster.release.label,
+        release=cluster.release.value,
         cluster_release=cluster.choice.cluster_release,
     )
     if not done:

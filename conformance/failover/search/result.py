@@ -162,9 +162,8 @@ def try_second_delay(name: str, scenario: Scenario, stated: Sequence[str], passe
         return passed
     started = time.perf_counter() - passed.seconds
     searcher = Searcher(name, hazards, limits, How(threads=how.threads, progress=how.progress, explains=how.explains))
-    release = scenario.find_release()  # It may follow from a pinned count, which the other size lacks.
     done: list[SearchResult] = []
-    for search in plan_second_delay(structs.replace(scenario, refines=[], release=release and release.value), stated):
+    for search in plan_second_delay(structs.replace(scenario, refines=[]), stated):
         (searched,) = Schedule(searcher, STATES_MAX).run_all([search])
         if (found := searched.result).property:
             details = found.details | _compare_with_expected(name, scenario, found)

@@ -24,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.sweep.given import Durations, Give
 from kubeproof.impl.control_plane.cluster import API_SERVER, Names
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
-from kubeproof.impl.release import Behaviour
 
 IMITATED = ("node_monitor_grace_period", "node_eviction_rate")
 """The options of the controller manager that a simulated cluster takes."""
@@ -93,7 +92,7 @@ def list_unimitated(cluster: ClusterFiles, plane: Plane) -> Iterator[str]:
     scheduler = _get_timers(plane, SCHEDULER)
     if (manager.manager_qps, scheduler.scheduler_qps) != (Timers().manager_qps, Timers().scheduler_qps):
         yield "your `kube-api-qps`"
-    if manager.election.release_on_cancel != plane.release.has(Behaviour.MANAGERS_RELEASE_LEASES):
+    if manager.election.release_on_cancel:
         yield f"whether {CONTROLLER_MANAGER} releases its Lease, in which yours differs from its release"
 
 

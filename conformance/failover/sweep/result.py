@@ -51,7 +51,6 @@ from kubeproof.conformance.systems.kubernetes.sweep.moments import COMMITS
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.manifests import replicated
 from kubeproof.impl.node.machine import CAPACITY
-from kubeproof.impl.release import MIXED
 
 NODES_MAX = 20
 PODS_MAX = 40
@@ -72,8 +71,6 @@ def sweep_files(
 ) -> Result:
     """Sweep the files of a scenario. `stated` has the settings that the user has given. Raises InvalidInput and LimitReached."""
     cluster = read_files(name, scenario, expected, limits)
-    if cluster.release is MIXED:
-        raise InvalidInput("--release", None, "expected a real release for a sweep of files, got the mix")
     base = replace(scenario, files=[], invariants={}, release=cluster.choice.label)
     base.options = {"moments": COMMITS, **base.options}
     wanted = str(base.options.pop("workload", "")) if "workload" in stated else ""

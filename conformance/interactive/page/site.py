@@ -195,7 +195,7 @@ def _name_scenario(scenario: Scenario) -> str:
         parts.append(f"node {scenario.node}")
     parts += [f"injected bug {bug}" for bug in scenario.bugs]
     if release := scenario.find_release():
-        parts.append(f"Kubernetes {release.short_label}")
+        parts.append(f"Kubernetes {release}")
     return ", ".join(parts)
 
 

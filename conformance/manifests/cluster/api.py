@@ -42,7 +42,7 @@ from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.resource_quota import resource_quota
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 RESOURCES = {kind: stored.resource for (_, kind), stored in BY_NAME.items()}
 """The built-in kinds by their names."""
@@ -173,13 +173,14 @@ class Api:
 
     def _compute_quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
         """Return the statuses that the quota controller would write if these objects existed, by their request paths."""
-        # A real release omits the usage of kinds that it does not know, and this view has no definitions of custom kinds.
-        view = build_view([*self.quotas[namespace], *present], MIXED)
+        view = build_view([*self.quotas[namespace], *present], DEFAULT_RELEASE)
         statuses = {}
         for quota in self.quotas[namespace]:
             for request in resource_quota(DEFAULT).reconcile(view, None, key_of(quota), NOW):
                 assert isinstance(request, Request)
-                statuses[request.path] = json.loads(request.body)["status"]
+                status = json.loads(request.body)["status"]
+                # The controller omits the usage of kinds that it does not know, and this view has no definitions of custom kinds.
+                statuses[request.path] = status | {"used": dict.fromkeys(status["hard"], "0") | status["used"]}
                 break
         return statuses
 

@@ -159,7 +159,7 @@ def check_manifests(
         main_assumptions=_list_main_assumptions(inputs, problem, exploration.guesses, demands),
         autoscaled=[*exploration.ranges] or UNSET,
         main_notes=[*inputs.notes, *_format_notes(exploration.notes)],
-        release=problem.release.label,
+        release=problem.release.value,
         cluster_release=inputs.choice.cluster_release,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *notes_of_search],

@@ -69,7 +69,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.selectors import Selector
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 OBJECT = "object"
 WRITTEN_OBJECT = "written_object"
@@ -114,7 +114,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     invariants: tuple[_Invariant, ...] = ()
     places: tuple[_StoredPlace, ...] = ()
     change: Change = Change()
-    release: Release = MIXED
+    release: Release = DEFAULT_RELEASE
     deployer: Deployer | None = None
     digests: dict[str, str] | UnsetType = UNSET
     detail: tuple[str, ...] | UnsetType = UNSET
@@ -237,9 +237,13 @@ def _repeat(options: _Options, objects: Sequence[Event], example: Counterexample
         return None
 
 
-def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
-    """Take the steps of a Run again. Raises ReplayMismatch if one is impossible or has another effect, and InvalidInput."""
-    options = _convert(path, 1, run.header.options, _Options, "options")
+def retrace(path: str, run: RunReader[Event], limits: Limits, stand_in: Release | None) -> Retraced:
+    """Take the steps of a Run again. Raises ReplayMismatch if one is impossible or has another effect, and InvalidInput.
+
+    A Run of the former mix has a `stand_in` for its release.
+    """
+    stored = run.header.options if stand_in is None else {**run.header.options, "release": stand_in}
+    options = _convert(path, 1, stored, _Options, "options")
     objects: dict[str, list[Json]] = {OBJECT: [], OLD_OBJECT: [], WRITTEN_OBJECT: []}
     recorded: list[tuple[int, Event]] = []
     for line, event in run.numbered():

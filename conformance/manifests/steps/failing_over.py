@@ -3,21 +3,20 @@
 Elsewhere `kubeproof manifests` treats a reconcile as atomic and every cache as current. A failover breaks that in one of two
 ways:
 
-- The successor lists from a cache that lacks the last writes. It repeats the reconcile and may create pods twice, or it binds a
-  pod without knowing of the previous binding. Whether a component can start so depends on the release.
+- The successor of the scheduler lists from a cache that lacks the last writes, and binds a pod without knowing of the previous
+  binding. Whether it can start so depends on the release.
 - The successor of the controller manager is delayed. Until it takes over, all statuses are frozen (`Outage`), so evictions rely
   on stale budgets.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.outcomes import Write
 from kubeproof.conformance.manifests.state import NOMINATED, PHASE, Due, Move, Outage, PodChange, State
 from kubeproof.conformance.manifests.steps.placing import SCHEDULER, generate_scheduler_moves
 from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconcile, Reconciling
-from kubeproof.conformance.manifests.world.controllers import Creation, Operation, Update
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.release import Behaviour
@@ -31,7 +30,6 @@ LATE = "no status is written until its successor takes over"
 def generate_failover_moves(world: World, reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
     """Yield the moves in which a leader is lost."""
     release = world.inventory.problem.release
-    starts_stale = release.has(Behaviour.STALE_STARTS_ASSUMED)
     agenda = [*state.agenda]
     agenda.remove(FAILOVER)
     spent = state._replace(agenda=tuple(agenda), unwritten=())  # A lost leader finishes no sync.
@@ -44,9 +42,7 @@ def generate_failover_moves(world: World, reconciling: Reconciling, state: State
             for count in range(1, len(operations) + 1):
                 if move := reconciling.perform(spent, reconcile, operations[:count]):
                     yield Move(move.actor, (*move.changes, delayed), move.state._replace(outage=outage, unwritten=()))
-                    if starts_stale:
-                        yield from _repeat_reconcile(world, reconciling, spent, reconcile, operations, count, move)
-    if starts_stale or not release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY):
+    if not release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY):
         yield from _bind_with_stale_cache(world, spent, pods)
 
 
@@ -63,40 +59,6 @@ def generate_takeover_moves(reconciling: Reconciling, state: State, pods: Pods) 
             plan = reconciling.plan_deployment(workload, objects, padded, [pod for pod, _ in own])
             for move in reconciling.generate_moves(resumed, Reconcile(workload, plan, own)):
                 yield Move(move.actor, (takeover, *move.changes), move.state)
-
-
-def _repeat_reconcile(
-    world: World,
-    reconciling: Reconciling,
-    state: State,
-    reconcile: Reconcile,
-    operations: Sequence[Operation],
-    count: int,
-    first: Move,
-) -> Iterator[Move]:
-    """Yield the moves in which the successor repeats a reconcile of which `count` operations are done.
-
-    Only pods with generated names can be created twice. The successor sorts pods as the leader did, but takes the nodes of a
-    DaemonSet in an order of its own.
-    """
-    done = operations[:count]
-    if any(isinstance(operation, Update) for operation in operations):
-        return  # Its first update would conflict.
-    is_daemon_set = world.group.workloads[reconcile.workload].ref.kind == "DaemonSet"
-    repetitions = reconciling.break_ties(state, reconcile, is_distinct=False) if is_daemon_set else [operations]
-    for again in repetitions:
-        fresh = [
-            operation
-            for operation in again
-            if operation not in done or (isinstance(operation, Creation) and not world.templates.get(operation.pod).name)
-        ]
-        admitted, _ = reconciling.admit(first.state, reconcile, fresh)
-        if (second := reconciling.perform(first.state, reconcile, admitted)) and [*done, *admitted] != [*operations]:
-            yield Move(
-                first.actor,
-                (*first.changes, Write("fail", MANAGER, detail=STALE), *second.changes),
-                second.state._replace(unwritten=()),
-            )
 
 
 def _bind_with_stale_cache(world: World, state: State, pods: Pods) -> Iterator[Move]:

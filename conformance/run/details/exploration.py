@@ -510,6 +510,8 @@ class ExplorationDetails(EvidenceDetails):
     """The property that the scenario expects to be violated."""
     as_expected: bool | UnsetType | None = UNSET
     """Whether the outcome is the expected one; null if it is not, but options have changed the scenario."""
+    other_count: str | UnsetType = UNSET
+    """The warning that a custom scenario of Kubernetes pins another number of states."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
     kept: str | UnsetType = UNSET

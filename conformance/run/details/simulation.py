@@ -75,6 +75,8 @@ class SimulationDetails(RejectionDetails):
     """What users did besides running applications."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""
+    fenced: bool | UnsetType = UNSET
+    """For a cluster, whether a former leader was kept from writing, unlike in Kubernetes."""
     without_writes_s: float | UnsetType = UNSET
     """For a cluster, the longest simulated time in which no write was committed."""
     hazard: str | UnsetType = UNSET

@@ -6,7 +6,6 @@ expected: violated
 property: bound_once
 distinct:
   - {size: {}, states: 5, release: 1.36}
-  - {size: {}, states: 5, release: mixed}
 bug:
   effect: a pod is bound to a second node
   refused_by: {end_to_end: send_binding.not_bound}

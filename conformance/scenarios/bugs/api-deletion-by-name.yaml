@@ -6,7 +6,6 @@ expected: violated
 property: deletes_what_was_meant
 distinct:
   - {size: {}, states: 9, release: 1.36}
-  - {size: {}, states: 9, release: mixed}
 bug:
   effect: a deletion removes a newer object of the same name
   refused_by: {api: delete.uid_precondition}

@@ -6,6 +6,5 @@ expected: violated
 property: living_servers
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: the Service kubernetes keeps the address of an API server that has exited

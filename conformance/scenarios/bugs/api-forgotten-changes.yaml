@@ -6,6 +6,5 @@ expected: violated
 property: nothing_missed
 distinct:
   - {size: {}, states: 34, release: 1.36}
-  - {size: {}, states: 34, release: mixed}
 bug:
   effect: a watch misses a change

@@ -6,6 +6,5 @@ expected: violated
 property: watch_goes_on
 distinct:
   - {size: {}, states: 6, release: 1.36}
-  - {size: {}, states: 6, release: mixed}
 bug:
   effect: a watch cannot resume

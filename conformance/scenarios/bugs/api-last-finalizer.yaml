@@ -6,6 +6,5 @@ expected: violated
 property: removal_is_requested
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: an object is removed that nobody has deleted

@@ -6,7 +6,6 @@ expected: violated
 property: no_lost_update
 distinct:
   - {size: {}, states: 5, release: 1.36}
-  - {size: {}, states: 5, release: mixed}
 bug:
   effect: an update overwrites another one that its writer has not read
   refused_by: {api: update_unconditionally.version_is_optional}

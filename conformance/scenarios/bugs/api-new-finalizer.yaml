@@ -6,6 +6,5 @@ expected: violated
 property: finalizers_delay_removal
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: an object that has a finalizer is removed

@@ -6,6 +6,5 @@ expected: violated
 property: namespace_is_usable
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: a request is rejected as if its new namespace did not exist

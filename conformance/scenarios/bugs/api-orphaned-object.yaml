@@ -6,7 +6,6 @@ expected: violated
 property: no_orphans
 distinct:
   - {size: {}, states: 14, release: 1.36}
-  - {size: {}, states: 14, release: mixed}
 bug:
   effect: an object is created in a deleted namespace
   refused_by: {admission: admit.namespace_is_active}

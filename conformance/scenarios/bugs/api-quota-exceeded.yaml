@@ -6,7 +6,6 @@ expected: violated
 property: quota_is_kept
 distinct:
   - {size: {}, states: 7, release: 1.36}
-  - {size: {}, states: 7, release: mixed}
 bug:
   effect: an object is created beyond the ResourceQuota
   refused_by: {admission: write.quota_is_charged}

@@ -6,6 +6,5 @@ expected: violated
 property: usage_is_right
 distinct:
   - {size: {}, states: 3, release: 1.36}
-  - {size: {}, states: 3, release: mixed}
 bug:
   effect: a ResourceQuota counts a creation that has failed

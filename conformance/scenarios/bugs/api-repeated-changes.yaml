@@ -6,6 +6,5 @@ expected: violated
 property: lists_are_right
 distinct:
   - {size: {}, states: 35, release: 1.36}
-  - {size: {}, states: 35, release: mixed}
 bug:
   effect: a list contains a deleted object

@@ -6,7 +6,6 @@ expected: violated
 property: own_address
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: two Services get the same cluster IP
   refused_by: {admission: release.nobody_holds}

@@ -6,7 +6,6 @@ expected: violated
 property: lists_are_newest
 distinct:
   - {size: {}, states: 4, release: 1.36}
-  - {size: {}, states: 4, release: mixed}
 bug:
   effect: a consistent list misses an acknowledged write
   refused_by: {api: list_consistent.is_consistent}

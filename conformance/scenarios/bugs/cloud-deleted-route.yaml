@@ -6,6 +6,5 @@ expected: violated
 property: routes_stay
 distinct:
   - {size: {}, states: 117, release: 1.36}
-  - {size: {}, states: 117, release: mixed}
 bug:
   effect: the route of an existing node is deleted

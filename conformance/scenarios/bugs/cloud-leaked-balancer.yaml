@@ -6,7 +6,6 @@ expected: violated
 property: balancers_go
 distinct:
   - {size: {}, states: 90, release: 1.36}
-  - {size: {}, states: 94, release: mixed}
 bug:
   effect: the load balancer of a deleted Service is left behind
   refused_by: {cloud: request_balancer.has_finalizer}

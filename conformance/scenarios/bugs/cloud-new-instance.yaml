@@ -6,7 +6,6 @@ expected: violated
 property: new_nodes_stay
 distinct:
   - {size: {}, states: 5, release: 1.36}
-  - {size: {}, states: 5, release: mixed}
 bug:
   effect: a new node is deleted
   refused_by: {cloud: look_up.not_found}

@@ -6,7 +6,6 @@ expected: violated
 property: stopped_nodes_stay
 distinct:
   - {size: {}, states: 5, release: 1.36}
-  - {size: {}, states: 5, release: mixed}
 bug:
   effect: a node whose instance is only shut down is deleted
   refused_by: {cloud: look_up.not_found}

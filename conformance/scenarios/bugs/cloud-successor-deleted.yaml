@@ -6,7 +6,6 @@ expected: violated
 property: successors_stay
 distinct:
   - {size: {}, states: 40, release: 1.36}
-  - {size: {}, states: 40, release: mixed}
 bug:
   effect: a new node that has the name of a deleted one is deleted
   refused_by: {cloud: delete_node.uid_precondition}

@@ -6,7 +6,6 @@ expected: violated
 property: routes_stay
 distinct:
   - {size: {}, states: 13, release: 1.36}
-  - {size: {}, states: 13, release: mixed}
 bug:
   effect: the route of an existing node is deleted
   reference: "k/k#60646"

@@ -6,7 +6,6 @@ expected: violated
 property: budgets_are_kept
 distinct:
   - {size: {}, states: 64, release: 1.36}
-  - {size: {}, states: 64, release: mixed}
 bug:
   effect: a pod is evicted beyond its PodDisruptionBudget
   refused_by: {disruption: allow.is_healthy}

@@ -6,7 +6,6 @@ expected: violated
 property: no_more_pods
 distinct:
   - {size: {}, states: 64, release: 1.36}
-  - {size: {}, states: 58, release: mixed}
 bug:
   effect: a ReplicaSet creates a surplus pod
   refused_by: {replica_set: sees}

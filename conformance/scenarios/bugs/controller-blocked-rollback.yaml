@@ -6,7 +6,6 @@ expected: violated
 property: rollouts_complete
 distinct:
   - {size: {}, states: 51, release: 1.36}
-  - {size: {}, states: 51, release: mixed}
 bug:
   effect: a rollback is stuck with pods that never become ready
   refused_by: {surge: finish.nothing_to_do}

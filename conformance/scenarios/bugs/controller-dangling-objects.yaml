@@ -6,7 +6,6 @@ expected: violated
 property: dependents_go
 distinct:
   - {size: {}, states: 19, release: 1.36}
-  - {size: {}, states: 19, release: mixed}
 bug:
   effect: the dependents of a deleted owner are left behind
   refused_by: {ownership: queued}

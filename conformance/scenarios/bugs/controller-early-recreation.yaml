@@ -6,7 +6,6 @@ expected: violated
 property: recreated_after_the_end
 distinct:
   - {size: {}, states: 9, release: 1.36}
-  - {size: {}, states: 9, release: mixed}
 bug:
   effect: a Deployment with the strategy Recreate gives its new ReplicaSet replicas beside old pods
   refused_by: {rolling_update: grow.pod_is_gone}

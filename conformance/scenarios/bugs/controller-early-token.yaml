@@ -6,7 +6,6 @@ expected: violated
 property: tokens_stay
 distinct:
   - {size: {}, states: 5, release: 1.36}
-  - {size: {}, states: 5, release: mixed}
 bug:
   effect: the token of an existing service account is deleted
   refused_by: {accounts: look_up.not_found}

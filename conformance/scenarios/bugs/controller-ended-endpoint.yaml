@@ -6,7 +6,6 @@ expected: violated
 property: endpoints_are_ready_pods
 distinct:
   - {size: {}, states: 14, release: 1.36}
-  - {size: {}, states: 14, release: mixed}
 bug:
   effect: a Service publishes the address of a failed pod
   refused_by: {endpoints: publish.has_not_ended}

@@ -6,6 +6,5 @@ expected: violated
 property: endpoints_converge
 distinct:
   - {size: {}, states: 239, release: 1.36}
-  - {size: {}, states: 239, release: mixed}
 bug:
   effect: a Service is left with wrong endpoints

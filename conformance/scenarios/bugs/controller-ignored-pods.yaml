@@ -7,7 +7,6 @@ property: replica_set.replicas_are_kept
 refines: [replica_set]
 distinct:
   - {size: {}, states: 191, release: 1.36}
-  - {size: {}, states: 260, release: mixed}
 bug:
   effect: a ReplicaSet can lack a pod forever
   refused_by: {replica_set: queued}

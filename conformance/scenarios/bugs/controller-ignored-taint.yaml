@@ -6,7 +6,6 @@ expected: violated
 property: one_daemon_per_node
 distinct:
   - {size: {}, states: 9, release: 1.36}
-  - {size: {}, states: 9, release: mixed}
 bug:
   effect: a DaemonSet creates a pod for a node whose taint it does not tolerate
   refused_by: {daemon_set: create.node_is_suited}

@@ -6,7 +6,6 @@ expected: violated
 property: enough_are_available
 distinct:
   - {size: {}, states: 30, release: 1.36}
-  - {size: {}, states: 30, release: mixed}
 bug:
   effect: a rolling update deletes the only available pod
   refused_by: {availability: shrink.more_than_needed}

@@ -6,6 +6,5 @@ expected: violated
 property: in_order
 distinct:
   - {size: {}, states: 205, release: 1.36}
-  - {size: {}, states: 213, release: mixed}
 bug:
   effect: a StatefulSet creates a pod although the previous one is not ready

@@ -6,7 +6,6 @@ expected: violated
 property: released_pods_stay
 distinct:
   - {size: {}, states: 53, release: 1.36}
-  - {size: {}, states: 56, release: mixed}
 bug:
   effect: a ReplicaSet deletes a pod that a user has taken from it
   refused_by: {ownership: delete_controlled.is_controller}

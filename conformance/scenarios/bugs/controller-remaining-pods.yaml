@@ -6,6 +6,5 @@ expected: violated
 property: conditions_are_right
 distinct:
   - {size: {}, states: 22, release: 1.36}
-  - {size: {}, states: 22, release: mixed}
 bug:
   effect: a namespace that still has a pod is reported as empty

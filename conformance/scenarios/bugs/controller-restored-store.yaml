@@ -5,7 +5,6 @@ expected: violated
 property: replicas_come_back
 distinct:
   - {size: {}, states: 32, release: 1.36}
-  - {size: {}, states: 64, release: mixed}
 bug:
   effect: a ReplicaSet is left without its pods
   reference: "k/k#118501, etcd#16028"

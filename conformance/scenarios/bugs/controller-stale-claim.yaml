@@ -7,7 +7,6 @@ expected: violated
 property: stateful_set.pods_converge
 distinct:
   - {size: {}, states: 20, release: 1.36}
-  - {size: {}, states: 20, release: mixed}
 bug:
   effect: a StatefulSet can lack a pod forever
   reference: findings/statefulset-missing-pod.md

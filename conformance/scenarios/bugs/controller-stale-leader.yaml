@@ -6,7 +6,6 @@ expected: violated
 property: no_more_pods
 distinct:
   - {size: {}, states: 32, release: 1.36}
-  - {size: {}, states: 35, release: mixed}
 bug:
   effect: a second pod is created
   refused_by: {replica_set: sees}

@@ -6,6 +6,5 @@ expected: violated
 property: one_daemon
 distinct:
   - {size: {}, states: 28, release: 1.36}
-  - {size: {}, states: 28, release: mixed}
 bug:
   effect: a DaemonSet creates a second pod for one node

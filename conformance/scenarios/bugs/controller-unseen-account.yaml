@@ -6,6 +6,5 @@ expected: violated
 property: tokens_stay
 distinct:
   - {size: {}, states: 17, release: 1.36}
-  - {size: {}, states: 17, release: mixed}
 bug:
   effect: the token of an existing service account is deleted

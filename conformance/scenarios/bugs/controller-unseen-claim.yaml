@@ -6,7 +6,6 @@ expected: violated
 property: data_is_retained
 distinct:
   - {size: {}, states: 6, release: 1.36}
-  - {size: {}, states: 6, release: mixed}
 bug:
   effect: the volume of an existing claim is released
   refused_by: {volume_binding: release.claim_is_gone}

@@ -6,7 +6,6 @@ expected: violated
 property: dependents_live
 distinct:
   - {size: {}, states: 16, release: 1.36}
-  - {size: {}, states: 16, release: mixed}
 bug:
   effect: the garbage collector deletes an object whose owner exists
   refused_by: {ownership: look_up.not_found}

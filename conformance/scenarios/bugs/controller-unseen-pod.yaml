@@ -6,7 +6,6 @@ expected: violated
 property: claims_in_use_stay
 distinct:
   - {size: {}, states: 39, release: 1.36}
-  - {size: {}, states: 35, release: mixed}
 bug:
   effect: a PVC is removed while a pod on a node uses it
   refused_by: {claim_protection: release.no_listed_pod}

@@ -5,7 +5,6 @@ expected: violated
 property: no_version_skew
 distinct:
   - {size: {}, states: 10, release: 1.36}
-  - {size: {}, states: 10, release: mixed}
 bug:
   effect: the leading controller manager is newer than an API server
   reference: KEP-4355

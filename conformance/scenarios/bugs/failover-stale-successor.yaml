@@ -7,7 +7,6 @@ expected: violated
 property: more_pods
 distinct:
   - {size: {}, states: 33, release: 1.36}
-  - {size: {}, states: 33, release: mixed}
 bug:
   effect: a ReplicaSet has more pods than replicas
   refused_by: {control_plane: create.cache_is_fresh}

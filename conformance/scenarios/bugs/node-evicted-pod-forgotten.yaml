@@ -6,6 +6,5 @@ expected: violated
 property: evicted_pods_stay
 distinct:
   - {size: {}, states: 9, release: 1.36}
-  - {size: {}, states: 9, release: mixed}
 bug:
   effect: an evicted pod is removed although its containers may still run

@@ -6,6 +6,5 @@ expected: violated
 property: dead_nodes_are_evicted
 distinct:
   - {size: {}, states: 192, release: 1.36}
-  - {size: {}, states: 192, release: mixed}
 bug:
   effect: the pods of a dead node are left on it

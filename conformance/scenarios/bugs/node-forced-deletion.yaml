@@ -5,7 +5,6 @@ expected: violated
 property: one_of_a_name
 distinct:
   - {size: {}, states: 180, release: 1.36}
-  - {size: {}, states: 180, release: mixed}
 bug:
   effect: two pods of the same name run
   reference: "k8s.io/docs, force-delete-stateful-set-pod"

@@ -6,6 +6,5 @@ expected: violated
 property: containers_end
 distinct:
   - {size: {}, states: 71, release: 1.36}
-  - {size: {}, states: 71, release: mixed}
 bug:
   effect: the containers of a deleted pod are left running

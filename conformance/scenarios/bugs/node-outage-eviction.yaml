@@ -11,4 +11,3 @@ bug:
   refused_by: {taint_eviction: pause.no_taint_in_flight}
 distinct:
   - {size: {}, states: 130, release: 1.36}
-  - {size: {}, states: 130, release: mixed}

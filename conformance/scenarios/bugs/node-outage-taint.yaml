@@ -6,6 +6,5 @@ expected: violated
 property: no_eviction_in_an_outage
 distinct:
   - {size: {}, states: 22, release: 1.36}
-  - {size: {}, states: 22, release: mixed}
 bug:
   effect: a pod is evicted in an outage of all nodes

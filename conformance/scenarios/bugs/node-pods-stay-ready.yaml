@@ -6,6 +6,5 @@ expected: violated
 property: silent_pods_are_marked
 distinct:
   - {size: {}, states: 452, release: 1.36}
-  - {size: {}, states: 452, release: mixed}
 bug:
   effect: the pods of an unreachable node are left marked as ready

@@ -6,6 +6,5 @@ expected: violated
 property: evicted_for_a_reason
 distinct:
   - {size: {}, states: 28, release: 1.36}
-  - {size: {}, states: 28, release: mixed}
 bug:
   effect: a pod is evicted for a taint that its node no longer has

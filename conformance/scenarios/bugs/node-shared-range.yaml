@@ -6,7 +6,6 @@ expected: violated
 property: own_range
 distinct:
   - {size: {}, states: 143, release: 1.36}
-  - {size: {}, states: 143, release: mixed}
 bug:
   effect: two nodes get the same pod CIDR
   refused_by: {cloud: assign_range.range_is_free}

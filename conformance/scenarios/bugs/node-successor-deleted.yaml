@@ -6,6 +6,5 @@ expected: violated
 property: successors_stay
 distinct:
   - {size: {}, states: 115, release: 1.36}
-  - {size: {}, states: 115, release: mixed}
 bug:
   effect: a new pod that has the name of a deleted one is deleted

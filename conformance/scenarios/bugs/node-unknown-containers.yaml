@@ -6,6 +6,5 @@ expected: violated
 property: running_pods_are_known
 distinct:
   - {size: {}, states: 205, release: 1.36}
-  - {size: {}, states: 205, release: mixed}
 bug:
   effect: a pod whose containers still run is removed

@@ -6,7 +6,6 @@ expected: violated
 property: alive_nodes_are_ready
 distinct:
   - {size: {}, states: 174, release: 1.36}
-  - {size: {}, states: 174, release: mixed}
 bug:
   effect: a node that renews its Lease is declared unreachable
   refused_by: {nodes: evict.seen_in_time}

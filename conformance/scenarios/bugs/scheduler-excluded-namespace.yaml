@@ -6,6 +6,5 @@ expected: violated
 property: affinity_is_kept
 distinct:
   - {size: {}, states: 7, release: 1.36}
-  - {size: {}, states: 7, release: mixed}
 bug:
   effect: a pod is bound beside a pod of a namespace that its affinity excludes

@@ -6,7 +6,6 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 67, release: 1.36}
-  - {size: {}, states: 67, release: mixed}
 bug:
   effect: the scheduler has forgotten the pods of a node
   refused_by: {scheduling: forget.outcome_is_known}

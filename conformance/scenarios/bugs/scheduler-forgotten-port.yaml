@@ -6,7 +6,6 @@ expected: violated
 property: capacity_is_kept
 distinct:
   - {size: {}, states: 14, release: 1.36}
-  - {size: {}, states: 14, release: mixed}
 bug:
   effect: a pod is bound to a node that has no capacity for it
   refused_by: {filters: forget.is_not_bound, conditional_binding: request.names_version}

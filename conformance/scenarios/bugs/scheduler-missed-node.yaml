@@ -6,6 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 10, release: 1.36}
-  - {size: {}, states: 10, release: mixed}
 bug:
   effect: the scheduler's cache keeps a deleted node

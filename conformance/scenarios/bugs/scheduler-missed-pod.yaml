@@ -6,6 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 29, release: 1.36}
-  - {size: {}, states: 29, release: mixed}
 bug:
   effect: the scheduler keeps capacity reserved for a deleted pod

@@ -6,6 +6,5 @@ expected: violated
 property: room_is_given_back
 distinct:
   - {size: {}, states: 263, release: 1.36}
-  - {size: {}, states: 263, release: mixed}
 bug:
   effect: a pod that cannot run keeps capacity reserved

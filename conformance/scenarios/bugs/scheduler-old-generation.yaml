@@ -6,6 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 67, release: 1.36}
-  - {size: {}, states: 67, release: mixed}
 bug:
   effect: the scheduler takes a new node for the old one of that name

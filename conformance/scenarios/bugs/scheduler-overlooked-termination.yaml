@@ -6,6 +6,5 @@ expected: violated
 property: pods_that_fit_run
 distinct:
   - {size: {}, states: 19, release: 1.36}
-  - {size: {}, states: 19, release: mixed}
 bug:
   effect: a pod that fits on a node is left pending

@@ -6,6 +6,5 @@ expected: violated
 property: memory_is_right
 distinct:
   - {size: {}, states: 139, release: 1.36}
-  - {size: {}, states: 139, release: mixed}
 bug:
   effect: the scheduler keeps the nomination of a deleted pod

@@ -6,6 +6,5 @@ expected: violated
 property: promises_are_kept
 distinct:
   - {size: {}, states: 73, release: 1.36}
-  - {size: {}, states: 73, release: mixed}
 bug:
   effect: a pod is bound beside a nominated pod that must not run with it

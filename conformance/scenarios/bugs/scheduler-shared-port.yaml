@@ -6,6 +6,5 @@ expected: violated
 property: evicted_for_a_reason
 distinct:
   - {size: {}, states: 11, release: 1.36}
-  - {size: {}, states: 11, release: mixed}
 bug:
   effect: a pod is preempted for one that cannot run in its place

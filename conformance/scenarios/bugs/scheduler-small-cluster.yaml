@@ -6,6 +6,5 @@ expected: violated
 property: important_pods_run
 distinct:
   - {size: {}, states: 10, release: 1.36}
-  - {size: {}, states: 10, release: mixed}
 bug:
   effect: a pod of higher priority is left pending

@@ -10,4 +10,3 @@ bug:
   refused_by: {scheduling: start.no_other_leader}
 distinct:
   - {size: {}, states: 359, release: 1.36}
-  - {size: {}, states: 359, release: mixed}

@@ -6,6 +6,5 @@ expected: violated
 property: spread_evenly
 distinct:
   - {size: {}, states: 7, release: 1.36}
-  - {size: {}, states: 7, release: mixed}
 bug:
   effect: a pod is bound in a zone that already has too many

@@ -6,7 +6,6 @@ expected: violated
 property: nodes_have_room
 distinct:
   - {size: {}, states: 49, release: 1.36}
-  - {size: {}, states: 49, release: mixed}
 bug:
   effect: a node is given more pods than it has capacity for
   refused_by: {scheduling: forget.outcome_is_known}

@@ -6,6 +6,5 @@ expected: violated
 property: least_used_first
 distinct:
   - {size: {}, states: 7, release: 1.36}
-  - {size: {}, states: 7, release: mixed}
 bug:
   effect: a pod is bound to the fuller node

@@ -5,4 +5,3 @@ options: {fault: pause, prefers_informers: true}
 expected: holds
 distinct:
   - {size: {}, states: 4917, release: 1.36}
-  - {size: {}, states: 4674, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [api, admission, ownership, cloud]
 distinct:
   - {size: {}, states: 106, since: 1.34}
-  - {size: {}, states: 124, release: mixed}

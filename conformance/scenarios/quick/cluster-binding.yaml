@@ -5,4 +5,3 @@ expected: holds
 refines: [api, end_to_end, admission, ownership, scheduling]
 distinct:
   - {size: {}, states: 43, since: 1.34}
-  - {size: {}, states: 43, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [ownership]
 distinct:
   - {size: {}, states: 21, since: 1.34}
-  - {size: {}, states: 21, release: mixed}

@@ -6,4 +6,3 @@ refines: [stateful_set, kubelets]
 distinct:
   - {size: {}, states: 364, release: 1.34}
   - {size: {}, states: 170, since: 1.36}
-  - {size: {}, states: 364, release: mixed}

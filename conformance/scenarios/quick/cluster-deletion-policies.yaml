@@ -5,4 +5,3 @@ expected: holds
 refines: [api, end_to_end]
 distinct:
   - {size: {}, states: 111, since: 1.34}
-  - {size: {}, states: 111, release: mixed}

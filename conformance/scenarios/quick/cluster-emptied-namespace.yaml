@@ -5,4 +5,3 @@ expected: holds
 refines: [admission]
 distinct:
   - {size: {}, states: 13, since: 1.34}
-  - {size: {}, states: 13, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [api]
 distinct:
   - {size: {}, states: 204, since: 1.34}
-  - {size: {}, states: 204, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [api, end_to_end, admission, ownership]
 distinct:
   - {size: {}, states: 6, since: 1.34}
-  - {size: {}, states: 6, release: mixed}

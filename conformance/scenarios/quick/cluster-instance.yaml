@@ -5,4 +5,3 @@ expected: holds
 refines: [cloud]
 distinct:
   - {size: {}, states: 61, since: 1.34}
-  - {size: {}, states: 61, release: mixed}

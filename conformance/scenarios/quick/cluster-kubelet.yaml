@@ -5,4 +5,3 @@ expected: holds
 refines: [api, admission, kubelets]
 distinct:
   - {size: {}, states: 469, since: 1.34}
-  - {size: {}, states: 469, release: mixed}

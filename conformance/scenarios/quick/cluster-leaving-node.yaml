@@ -5,4 +5,3 @@ expected: holds
 refines: [cloud]
 distinct:
   - {size: {}, states: 116, since: 1.34}
-  - {size: {}, states: 116, release: mixed}

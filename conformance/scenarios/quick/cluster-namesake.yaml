@@ -5,4 +5,3 @@ expected: holds
 refines: [scheduling]
 distinct:
   - {size: {}, states: 600, since: 1.34}
-  - {size: {}, states: 600, release: mixed}

@@ -7,4 +7,3 @@ refines: [api, admission, ownership, stateful_set]
 distinct:
   - {size: {}, states: 822, release: 1.34}
   - {size: {}, states: 336, since: 1.36}
-  - {size: {}, states: 822, release: mixed}

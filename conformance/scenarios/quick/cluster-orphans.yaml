@@ -5,4 +5,3 @@ expected: holds
 refines: [ownership]
 distinct:
   - {size: {}, states: 37, since: 1.34}
-  - {size: {}, states: 37, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 refines: [api, end_to_end]
 distinct:
   - {size: {}, states: 5, since: 1.34}
-  - {size: {}, states: 5, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [api, admission, ownership]
 distinct:
   - {size: {}, states: 16, since: 1.34}
-  - {size: {}, states: 16, release: mixed}

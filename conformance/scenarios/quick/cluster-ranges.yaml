@@ -5,4 +5,3 @@ expected: holds
 refines: [api, admission, ownership, cloud]
 distinct:
   - {size: {}, states: 435, since: 1.34}
-  - {size: {}, states: 435, release: mixed}

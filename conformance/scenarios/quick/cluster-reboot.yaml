@@ -5,4 +5,3 @@ expected: holds
 refines: [kubelets]
 distinct:
   - {size: {}, states: 193, since: 1.34}
-  - {size: {}, states: 193, release: mixed}

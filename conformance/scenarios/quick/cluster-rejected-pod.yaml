@@ -6,4 +6,3 @@ refines: [replica_set]
 distinct:
   - {size: {}, states: 352, release: 1.34}
   - {size: {}, states: 189, since: 1.36}
-  - {size: {}, states: 456, release: mixed}

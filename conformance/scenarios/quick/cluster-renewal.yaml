@@ -5,4 +5,3 @@ expected: holds
 refines: [nodes]
 distinct:
   - {size: {}, states: 397, since: 1.34}
-  - {size: {}, states: 397, release: mixed}

@@ -7,4 +7,3 @@ refines: [api, admission, ownership, replica_set]
 distinct:
   - {size: {}, states: 251, release: 1.34}
   - {size: {}, states: 191, since: 1.36}
-  - {size: {}, states: 251, release: mixed}

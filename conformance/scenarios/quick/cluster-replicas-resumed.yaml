@@ -6,4 +6,3 @@ refines: [api, admission, ownership, replica_set]
 distinct:
   - {size: {}, states: 117, release: 1.34}
   - {size: {}, states: 81, since: 1.36}
-  - {size: {}, states: 117, release: mixed}

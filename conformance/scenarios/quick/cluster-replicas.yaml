@@ -6,4 +6,3 @@ refines: [api, admission, ownership, replica_set]
 distinct:
   - {size: {}, states: 98, release: 1.34}
   - {size: {}, states: 82, since: 1.36}
-  - {size: {}, states: 98, release: mixed}

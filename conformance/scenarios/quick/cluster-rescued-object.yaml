@@ -5,4 +5,3 @@ expected: holds
 refines: [ownership]
 distinct:
   - {size: {}, states: 483, since: 1.34}
-  - {size: {}, states: 483, release: mixed}

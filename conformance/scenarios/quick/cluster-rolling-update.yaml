@@ -6,4 +6,3 @@ refines: [availability]
 distinct:
   - {size: {}, states: 1685, release: 1.34}
   - {size: {}, states: 1363, since: 1.36}
-  - {size: {}, states: 1685, release: mixed}

@@ -6,4 +6,3 @@ refines: [replica_set]
 distinct:
   - {size: {}, states: 491, release: 1.34}
   - {size: {}, states: 248, since: 1.36}
-  - {size: {}, states: 491, release: mixed}

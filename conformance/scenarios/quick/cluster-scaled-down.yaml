@@ -6,4 +6,3 @@ refines: [replica_set, ownership]
 distinct:
   - {size: {}, states: 30, release: 1.34}
   - {size: {}, states: 24, since: 1.36}
-  - {size: {}, states: 30, release: mixed}

@@ -7,4 +7,3 @@ refines: [replica_set]
 distinct:
   - {size: {}, states: 413, release: 1.34}
   - {size: {}, states: 270, since: 1.36}
-  - {size: {}, states: 568, release: mixed}

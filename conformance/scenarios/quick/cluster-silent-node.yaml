@@ -5,4 +5,3 @@ expected: holds
 refines: [api, admission, ownership, nodes]
 distinct:
   - {size: {}, states: 460, since: 1.34}
-  - {size: {}, states: 460, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [availability]
 distinct:
   - {size: {}, states: 51, since: 1.34}
-  - {size: {}, states: 51, release: mixed}

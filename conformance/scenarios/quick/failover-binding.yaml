@@ -7,4 +7,3 @@ refines: [scheduling]
 distinct:
   - {size: {}, states: 300, release: 1.34}
   - {size: {}, states: 298, since: 1.36}
-  - {size: {}, states: 298, release: mixed}

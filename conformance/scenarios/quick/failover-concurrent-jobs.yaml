@@ -8,4 +8,3 @@ property: concurrent_jobs
 bug: {reference: "k/k#93370", control: {fault: none}}
 distinct:
   - {size: {}, states: 91, since: 1.34}
-  - {size: {}, states: 91, release: mixed}

@@ -9,4 +9,3 @@ bug: {control: {when_scaled: Retain}}
 distinct:
   - {size: {}, states: 339, release: 1.34}
   - {size: {}, states: 278, since: 1.36}
-  - {size: {}, states: 339, release: mixed}

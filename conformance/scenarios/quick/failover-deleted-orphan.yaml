@@ -8,4 +8,3 @@ property: deleted_orphan
 bug: {reference: "k/k#26120", control: {delays: 0}}
 distinct:
   - {size: {}, states: 71, since: 1.34}
-  - {size: {}, states: 71, release: mixed}

@@ -10,4 +10,3 @@ bug: {control: {fixes: deletes_with_uid}}
 distinct:
   - {size: {}, states: 367, release: 1.34}
   - {size: {}, states: 331, since: 1.36}
-  - {size: {}, states: 367, release: mixed}

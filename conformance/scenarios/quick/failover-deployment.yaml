@@ -6,4 +6,3 @@ refines: [kubelets, scheduling, surge]
 distinct:
   - {size: {}, states: 341, release: 1.34}
   - {size: {}, states: 310, since: 1.36}
-  - {size: {}, states: 341, release: mixed}

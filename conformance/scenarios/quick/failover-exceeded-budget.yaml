@@ -9,4 +9,3 @@ bug: {control: {fault: crash}}
 distinct:
   - {size: {}, states: 403, release: 1.34}
   - {size: {}, states: 402, since: 1.36}
-  - {size: {}, states: 402, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 refines: [api, election, control_plane]
 distinct:
   - {size: {}, states: 187, since: 1.34}
-  - {size: {}, states: 187, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 distinct:
   - {size: {}, states: 834, release: 1.34}
   - {size: {}, states: 601, since: 1.36}
-  - {size: {}, states: 814, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 refines: [job, kubelets, scheduling]
 distinct:
   - {size: {}, states: 57, since: 1.34}
-  - {size: {}, states: 57, release: mixed}

@@ -7,4 +7,3 @@ refines: [job]
 distinct:
   - {size: {}, states: 486, release: 1.34}
   - {size: {}, states: 459, since: 1.36}
-  - {size: {}, states: 486, release: mixed}

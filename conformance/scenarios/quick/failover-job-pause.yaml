@@ -6,4 +6,3 @@ expected: holds
 refines: [job]
 distinct:
   - {size: {}, states: 329, since: 1.34}
-  - {size: {}, states: 329, release: mixed}

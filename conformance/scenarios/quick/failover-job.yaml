@@ -6,4 +6,3 @@ refines: [kubelets]
 distinct:
   - {size: {}, states: 122, release: 1.34}
   - {size: {}, states: 117, since: 1.36}
-  - {size: {}, states: 122, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 refines: [ownership]
 distinct:
   - {size: {}, states: 534, since: 1.34}
-  - {size: {}, states: 534, release: mixed}

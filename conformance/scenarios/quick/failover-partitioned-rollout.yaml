@@ -7,4 +7,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 276, release: 1.34}
   - {size: {}, states: 258, since: 1.36}
-  - {size: {}, states: 276, release: mixed}

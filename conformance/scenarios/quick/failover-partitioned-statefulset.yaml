@@ -7,4 +7,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 98, release: 1.34}
   - {size: {}, states: 86, since: 1.36}
-  - {size: {}, states: 98, release: mixed}

@@ -7,4 +7,3 @@ expected: holds
 refines: [taint_eviction]
 distinct:
   - {size: {}, states: 316, since: 1.34}
-  - {size: {}, states: 316, release: mixed}

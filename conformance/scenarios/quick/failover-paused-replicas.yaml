@@ -7,4 +7,3 @@ refines: [replica_set]
 distinct:
   - {size: {}, states: 408, release: 1.34}
   - {size: {}, states: 375, since: 1.36}
-  - {size: {}, states: 375, release: mixed}

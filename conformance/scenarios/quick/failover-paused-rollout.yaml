@@ -7,4 +7,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 443, release: 1.34}
   - {size: {}, states: 410, since: 1.36}
-  - {size: {}, states: 443, release: mixed}

@@ -6,4 +6,3 @@ expected: holds
 refines: [endpoints]
 distinct:
   - {size: {}, states: 304, since: 1.34}
-  - {size: {}, states: 304, release: mixed}

@@ -8,4 +8,3 @@ property: remaining_dependent
 bug: {reference: "k/k#26120", control: {delays: 0}}
 distinct:
   - {size: {}, states: 44, since: 1.34}
-  - {size: {}, states: 44, release: mixed}

@@ -8,4 +8,3 @@ refines: [kubelets, replica_set, scheduling]
 distinct:
   - {size: {}, states: 201, release: 1.34}
   - {size: {}, states: 197, since: 1.36}
-  - {size: {}, states: 197, release: mixed}

@@ -7,4 +7,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 185, release: 1.34}
   - {size: {}, states: 160, since: 1.36}
-  - {size: {}, states: 185, release: mixed}

@@ -6,4 +6,3 @@ refines: [kubelets, scheduling, stateful_set]
 distinct:
   - {size: {}, states: 1815, release: 1.34}
   - {size: {}, states: 1641, since: 1.36}
-  - {size: {}, states: 1815, release: mixed}

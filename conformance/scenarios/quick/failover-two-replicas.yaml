@@ -7,4 +7,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 410, release: 1.34}
   - {size: {}, states: 358, since: 1.36}
-  - {size: {}, states: 410, release: mixed}

@@ -9,4 +9,3 @@ bug: {reference: "k/k#136918", control: {fixes: adopts_existing_jobs}}
 distinct:
   - {size: {}, states: 9, since: 1.34}
   - {size: {}, states: 1075, since: 1.37, expected: holds}
-  - {size: {}, states: 9, release: mixed}

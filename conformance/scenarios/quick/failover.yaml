@@ -5,4 +5,3 @@ options: {workload: replicaset}
 expected: holds
 distinct:
   - {size: {}, states: 171, since: 1.34}
-  - {size: {}, states: 171, release: mixed}

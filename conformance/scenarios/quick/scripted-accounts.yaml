@@ -5,4 +5,3 @@ expected: holds
 refines: [accounts]
 distinct:
   - {size: {}, states: 294, since: 1.34}
-  - {size: {}, states: 294, release: mixed}

@@ -4,4 +4,3 @@ options: {script: addresses, races: true}
 expected: holds
 distinct:
   - {size: {}, states: 225, since: 1.34}
-  - {size: {}, states: 225, release: mixed}

@@ -4,4 +4,3 @@ options: {script: admission, races: true}
 expected: holds
 distinct:
   - {size: {}, states: 29, since: 1.34}
-  - {size: {}, states: 29, release: mixed}

@@ -4,4 +4,3 @@ options: {script: adoption, races: true, delays: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 1370, since: 1.34}
-  - {size: {}, states: 1370, release: mixed}

@@ -4,4 +4,3 @@ options: {script: allocations}
 expected: holds
 distinct:
   - {size: {}, states: 258, since: 1.34}
-  - {size: {}, states: 258, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 111, release: 1.34}
   - {size: {}, states: 122, since: 1.36}
-  - {size: {}, states: 122, release: mixed}

@@ -4,4 +4,3 @@ options: {script: autoscaling-by-pods}
 expected: holds
 distinct:
   - {size: {}, states: 47, since: 1.34}
-  - {size: {}, states: 47, release: mixed}

@@ -4,4 +4,3 @@ options: {script: autoscaling-policies}
 expected: holds
 distinct:
   - {size: {}, states: 100, since: 1.34}
-  - {size: {}, states: 100, release: mixed}

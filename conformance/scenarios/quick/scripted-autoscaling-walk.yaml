@@ -4,4 +4,3 @@ options: {script: autoscaling-walk}
 expected: holds
 distinct:
   - {size: {}, states: 326, since: 1.34}
-  - {size: {}, states: 326, release: mixed}

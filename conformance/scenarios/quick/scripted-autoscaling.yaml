@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 90, release: 1.34}
   - {size: {}, states: 92, since: 1.36}
-  - {size: {}, states: 92, release: mixed}

@@ -4,4 +4,3 @@ options: {script: budget-of-replicas, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 89, since: 1.34}
-  - {size: {}, states: 89, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [disruption]
 distinct:
   - {size: {}, states: 359, since: 1.34}
-  - {size: {}, states: 359, release: mixed}

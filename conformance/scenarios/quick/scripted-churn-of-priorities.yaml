@@ -4,4 +4,3 @@ options: {script: churn-of-priorities}
 expected: holds
 distinct:
   - {size: {}, states: 326, since: 1.34}
-  - {size: {}, states: 326, release: mixed}

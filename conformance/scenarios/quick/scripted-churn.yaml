@@ -4,4 +4,3 @@ options: {script: churn}
 expected: holds
 distinct:
   - {size: {}, states: 424, since: 1.34}
-  - {size: {}, states: 424, release: mixed}

@@ -4,4 +4,3 @@ options: {script: collections}
 expected: holds
 distinct:
   - {size: {}, states: 72, since: 1.34}
-  - {size: {}, states: 72, release: mixed}

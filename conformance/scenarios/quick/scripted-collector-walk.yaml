@@ -4,4 +4,3 @@ options: {script: collector-walk}
 expected: holds
 distinct:
   - {size: {}, states: 349, since: 1.34}
-  - {size: {}, states: 349, release: mixed}

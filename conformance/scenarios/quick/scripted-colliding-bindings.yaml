@@ -4,4 +4,3 @@ options: {script: colliding-bindings}
 expected: holds
 distinct:
   - {size: {}, states: 245, since: 1.34}
-  - {size: {}, states: 245, release: mixed}

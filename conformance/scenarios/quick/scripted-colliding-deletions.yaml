@@ -4,4 +4,3 @@ options: {script: colliding-deletions}
 expected: holds
 distinct:
   - {size: {}, states: 409, since: 1.34}
-  - {size: {}, states: 409, release: mixed}

@@ -4,4 +4,3 @@ options: {script: colliding-evictions}
 expected: holds
 distinct:
   - {size: {}, states: 36, since: 1.34}
-  - {size: {}, states: 36, release: mixed}

@@ -4,4 +4,3 @@ options: {script: colliding-updates}
 expected: holds
 distinct:
   - {size: {}, states: 473, since: 1.34}
-  - {size: {}, states: 473, release: mixed}

@@ -4,4 +4,3 @@ options: {script: condition-walk}
 expected: holds
 distinct:
   - {size: {}, states: 125, since: 1.34}
-  - {size: {}, states: 123, release: mixed}

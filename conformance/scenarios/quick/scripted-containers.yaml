@@ -4,4 +4,3 @@ options: {script: containers}
 expected: holds
 distinct:
   - {size: {}, states: 247, since: 1.34}
-  - {size: {}, states: 247, release: mixed}

@@ -4,4 +4,3 @@ options: {script: contested-orphan, races: true, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 94, since: 1.34}
-  - {size: {}, states: 94, release: mixed}

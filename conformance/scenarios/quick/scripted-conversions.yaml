@@ -4,4 +4,3 @@ options: {script: conversions}
 expected: holds
 distinct:
   - {size: {}, states: 35, since: 1.34}
-  - {size: {}, states: 35, release: mixed}

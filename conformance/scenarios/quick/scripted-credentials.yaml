@@ -4,4 +4,3 @@ options: {script: credentials}
 expected: holds
 distinct:
   - {size: {}, states: 52, since: 1.34}
-  - {size: {}, states: 52, release: mixed}

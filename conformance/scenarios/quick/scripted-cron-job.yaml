@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 419, since: 1.34}
   - {size: {}, states: 440, since: 1.37}
-  - {size: {}, states: 419, release: mixed}

@@ -4,4 +4,3 @@ options: {script: daemon-set, delays: true, crashes: true}
 expected: holds
 distinct:
   - {size: {}, states: 193, since: 1.34}
-  - {size: {}, states: 193, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [filters]
 distinct:
   - {size: {}, states: 259, since: 1.34}
-  - {size: {}, states: 259, release: mixed}

@@ -4,4 +4,3 @@ options: {script: daemon-walk}
 expected: holds
 distinct:
   - {size: {}, states: 298, since: 1.34}
-  - {size: {}, states: 298, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [accounts]
 distinct:
   - {size: {}, states: 133, since: 1.34}
-  - {size: {}, states: 133, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [accounts]
 distinct:
   - {size: {}, states: 45, since: 1.34}
-  - {size: {}, states: 45, release: mixed}

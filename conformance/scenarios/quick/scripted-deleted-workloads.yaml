@@ -4,4 +4,3 @@ options: {script: deleted-workloads}
 expected: holds
 distinct:
   - {size: {}, states: 78, since: 1.34}
-  - {size: {}, states: 78, release: mixed}

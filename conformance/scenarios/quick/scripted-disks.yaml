@@ -4,4 +4,3 @@ options: {script: disks, delays: true, crashes: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 184, since: 1.34}
-  - {size: {}, states: 184, release: mixed}

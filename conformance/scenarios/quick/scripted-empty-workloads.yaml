@@ -4,4 +4,3 @@ options: {script: empty-workloads}
 expected: holds
 distinct:
   - {size: {}, states: 63, since: 1.34}
-  - {size: {}, states: 63, release: mixed}

@@ -4,4 +4,3 @@ options: {script: ended-pods}
 expected: holds
 distinct:
   - {size: {}, states: 14, since: 1.34}
-  - {size: {}, states: 14, release: mixed}

@@ -4,4 +4,3 @@ options: {script: ended-replicas}
 expected: holds
 distinct:
   - {size: {}, states: 13, since: 1.34}
-  - {size: {}, states: 13, release: mixed}

@@ -4,4 +4,3 @@ options: {script: endpoint-walk}
 expected: holds
 distinct:
   - {size: {}, states: 228, since: 1.34}
-  - {size: {}, states: 228, release: mixed}

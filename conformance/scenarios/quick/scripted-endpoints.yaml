@@ -5,4 +5,3 @@ expected: holds
 refines: [endpoints]
 distinct:
   - {size: {}, states: 262, since: 1.34}
-  - {size: {}, states: 262, release: mixed}

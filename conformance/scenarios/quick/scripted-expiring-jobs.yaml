@@ -4,4 +4,3 @@ options: {script: expiring-jobs}
 expected: holds
 distinct:
   - {size: {}, states: 16, since: 1.34}
-  - {size: {}, states: 16, release: mixed}

@@ -6,4 +6,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 35, since: 1.34}
   - {size: {}, states: 76, since: 1.37}
-  - {size: {}, states: 76, release: mixed}

@@ -6,4 +6,3 @@ refines: [job]
 distinct:
   - {size: {}, states: 79, release: 1.34}
   - {size: {}, states: 82, since: 1.36}
-  - {size: {}, states: 79, release: mixed}

@@ -4,4 +4,3 @@ options: {script: foreign-dependents}
 expected: holds
 distinct:
   - {size: {}, states: 61, since: 1.34}
-  - {size: {}, states: 61, release: mixed}

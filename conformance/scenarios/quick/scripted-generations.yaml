@@ -4,4 +4,3 @@ options: {script: generations}
 expected: holds
 distinct:
   - {size: {}, states: 51, since: 1.34}
-  - {size: {}, states: 51, release: mixed}

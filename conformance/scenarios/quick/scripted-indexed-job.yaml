@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 164, release: 1.34}
   - {size: {}, states: 165, since: 1.36}
-  - {size: {}, states: 165, release: mixed}

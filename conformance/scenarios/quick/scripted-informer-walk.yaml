@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 275, release: 1.34}
   - {size: {}, states: 270, since: 1.36}
-  - {size: {}, states: 279, release: mixed}

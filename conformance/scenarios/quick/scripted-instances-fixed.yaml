@@ -4,4 +4,3 @@ options: {script: instances, races: true, errors: true, fixed: true}
 expected: holds
 distinct:
   - {size: {}, states: 165, since: 1.34}
-  - {size: {}, states: 165, release: mixed}

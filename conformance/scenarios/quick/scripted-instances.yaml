@@ -4,4 +4,3 @@ options: {script: instances, races: true, delays: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 241, since: 1.34}
-  - {size: {}, states: 241, release: mixed}

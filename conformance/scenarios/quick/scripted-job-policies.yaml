@@ -4,4 +4,3 @@ options: {script: job-policies}
 expected: holds
 distinct:
   - {size: {}, states: 118, since: 1.34}
-  - {size: {}, states: 118, release: mixed}

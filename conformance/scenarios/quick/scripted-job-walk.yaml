@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 550, release: 1.34}
   - {size: {}, states: 546, since: 1.36}
-  - {size: {}, states: 550, release: mixed}

@@ -6,4 +6,3 @@ refines: [job]
 distinct:
   - {size: {}, states: 567, release: 1.34}
   - {size: {}, states: 566, since: 1.36}
-  - {size: {}, states: 566, release: mixed}

@@ -4,4 +4,3 @@ options: {script: joining-instances}
 expected: holds
 distinct:
   - {size: {}, states: 46, since: 1.34}
-  - {size: {}, states: 46, release: mixed}

@@ -4,4 +4,3 @@ options: {script: kubelet, races: true, delays: true, crashes: true}
 expected: holds
 distinct:
   - {size: {}, states: 154, since: 1.34}
-  - {size: {}, states: 154, release: mixed}

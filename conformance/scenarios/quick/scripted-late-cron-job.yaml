@@ -4,4 +4,3 @@ options: {script: late-cron-job}
 expected: holds
 distinct:
   - {size: {}, states: 45, since: 1.34}
-  - {size: {}, states: 45, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 138, since: 1.34}
   - {size: {}, states: 131, since: 1.37}
-  - {size: {}, states: 133, release: mixed}

@@ -4,4 +4,3 @@ options: {script: lingering-namespace}
 expected: holds
 distinct:
   - {size: {}, states: 28, since: 1.34}
-  - {size: {}, states: 27, release: mixed}

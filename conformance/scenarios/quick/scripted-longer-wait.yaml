@@ -4,4 +4,3 @@ options: {script: longer-wait}
 expected: holds
 distinct:
   - {size: {}, states: 28, since: 1.34}
-  - {size: {}, states: 28, release: mixed}

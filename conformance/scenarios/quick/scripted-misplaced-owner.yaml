@@ -4,4 +4,3 @@ options: {script: misplaced-owner}
 expected: holds
 distinct:
   - {size: {}, states: 7, since: 1.34}
-  - {size: {}, states: 7, release: mixed}

@@ -4,4 +4,3 @@ options: {script: namesake-claims}
 expected: holds
 distinct:
   - {size: {}, states: 44, since: 1.34}
-  - {size: {}, states: 44, release: mixed}

@@ -5,4 +5,3 @@ options: {script: namespaces, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 191, since: 1.34}
-  - {size: {}, states: 133, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [filters, conditional_binding]
 distinct:
   - {size: {}, states: 27, since: 1.34}
-  - {size: {}, states: 27, release: mixed}

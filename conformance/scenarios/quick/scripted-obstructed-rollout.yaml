@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 95, release: 1.34}
   - {size: {}, states: 97, since: 1.36}
-  - {size: {}, states: 97, release: mixed}

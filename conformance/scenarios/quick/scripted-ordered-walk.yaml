@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 712, since: 1.34}
   - {size: {}, states: 728, since: 1.37}
-  - {size: {}, states: 728, release: mixed}

@@ -4,4 +4,3 @@ options: {script: outage, fixed: true}
 expected: holds
 distinct:
   - {size: {}, states: 127, since: 1.34}
-  - {size: {}, states: 127, release: mixed}

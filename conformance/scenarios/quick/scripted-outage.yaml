@@ -4,4 +4,3 @@ options: {script: outage}
 expected: holds
 distinct:
   - {size: {}, states: 131, since: 1.34}
-  - {size: {}, states: 131, release: mixed}

@@ -4,4 +4,3 @@ options: {script: overtaken-evictions}
 expected: holds
 distinct:
   - {size: {}, states: 285, since: 1.34}
-  - {size: {}, states: 285, release: mixed}

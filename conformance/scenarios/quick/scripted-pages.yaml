@@ -4,4 +4,3 @@ options: {script: pages}
 expected: holds
 distinct:
   - {size: {}, states: 77, since: 1.34}
-  - {size: {}, states: 77, release: mixed}

@@ -6,4 +6,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 49, since: 1.34}
   - {size: {}, states: 68, since: 1.37}
-  - {size: {}, states: 68, release: mixed}

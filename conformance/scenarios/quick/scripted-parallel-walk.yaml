@@ -6,4 +6,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 500, since: 1.34}
   - {size: {}, states: 486, since: 1.37}
-  - {size: {}, states: 500, release: mixed}

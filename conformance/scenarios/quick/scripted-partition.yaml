@@ -5,4 +5,3 @@ expected: holds
 refines: [stateful_set]
 distinct:
   - {size: {}, states: 207, since: 1.34}
-  - {size: {}, states: 207, release: mixed}

@@ -4,4 +4,3 @@ options: {script: pod-guards}
 expected: holds
 distinct:
   - {size: {}, states: 22, since: 1.34}
-  - {size: {}, states: 22, release: mixed}

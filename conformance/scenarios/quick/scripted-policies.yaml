@@ -5,4 +5,3 @@ options: {script: policies}
 expected: holds
 distinct:
   - {size: {}, states: 13, since: 1.36}
-  - {size: {}, states: 13, release: mixed}

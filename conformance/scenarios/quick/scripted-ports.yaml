@@ -5,4 +5,3 @@ expected: holds
 refines: [filters]
 distinct:
   - {size: {}, states: 181, since: 1.34}
-  - {size: {}, states: 181, release: mixed}

@@ -4,4 +4,3 @@ options: {script: privileges}
 expected: holds
 distinct:
   - {size: {}, states: 19, since: 1.34}
-  - {size: {}, states: 19, release: mixed}

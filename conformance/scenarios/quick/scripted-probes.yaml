@@ -4,4 +4,3 @@ options: {script: probes}
 expected: holds
 distinct:
   - {size: {}, states: 90, since: 1.34}
-  - {size: {}, states: 90, release: mixed}

@@ -4,4 +4,3 @@ options: {script: profiles, crashes: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 33, since: 1.34}
-  - {size: {}, states: 33, release: mixed}

@@ -4,4 +4,3 @@ options: {script: propagation, races: true, delays: true, crashes: true, errors:
 expected: holds
 distinct:
   - {size: {}, states: 385, since: 1.34}
-  - {size: {}, states: 385, release: mixed}

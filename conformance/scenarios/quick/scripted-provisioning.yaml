@@ -6,4 +6,3 @@ refines: [volume_binding]
 distinct:
   - {size: {}, states: 104, release: 1.34}
   - {size: {}, states: 105, since: 1.36}
-  - {size: {}, states: 105, release: mixed}

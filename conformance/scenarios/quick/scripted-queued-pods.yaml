@@ -4,4 +4,3 @@ options: {script: queued-pods}
 expected: holds
 distinct:
   - {size: {}, states: 32, since: 1.34}
-  - {size: {}, states: 32, release: mixed}

@@ -4,4 +4,3 @@ options: {script: quotas, races: true, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 437, since: 1.34}
-  - {size: {}, states: 437, release: mixed}

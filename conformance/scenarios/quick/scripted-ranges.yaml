@@ -4,4 +4,3 @@ options: {script: ranges, races: true, delays: true, crashes: true}
 expected: holds
 distinct:
   - {size: {}, states: 206, since: 1.34}
-  - {size: {}, states: 206, release: mixed}

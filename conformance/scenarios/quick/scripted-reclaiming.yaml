@@ -5,4 +5,3 @@ expected: holds
 refines: [volume_binding, claim_protection]
 distinct:
   - {size: {}, states: 435, since: 1.34}
-  - {size: {}, states: 402, release: mixed}

@@ -5,4 +5,3 @@ options: {script: recounted-quota}
 expected: holds
 distinct:
   - {size: {}, states: 13, since: 1.34}
-  - {size: {}, states: 13, release: mixed}

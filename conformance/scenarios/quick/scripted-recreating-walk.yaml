@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 203, release: 1.34}
   - {size: {}, states: 211, since: 1.36}
-  - {size: {}, states: 211, release: mixed}

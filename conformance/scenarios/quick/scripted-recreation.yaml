@@ -6,4 +6,3 @@ refines: [surge, rolling_update]
 distinct:
   - {size: {}, states: 486, release: 1.34}
   - {size: {}, states: 514, since: 1.36}
-  - {size: {}, states: 514, release: mixed}

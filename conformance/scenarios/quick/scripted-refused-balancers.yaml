@@ -4,4 +4,3 @@ options: {script: refused-balancers}
 expected: holds
 distinct:
   - {size: {}, states: 54, since: 1.34}
-  - {size: {}, states: 54, release: mixed}

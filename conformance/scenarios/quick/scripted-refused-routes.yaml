@@ -4,4 +4,3 @@ options: {script: refused-routes}
 expected: holds
 distinct:
   - {size: {}, states: 48, since: 1.34}
-  - {size: {}, states: 48, release: mixed}

@@ -5,4 +5,3 @@ options: {script: replaced-victim, races: true}
 expected: holds
 distinct:
   - {size: {}, states: 37, since: 1.34}
-  - {size: {}, states: 37, release: mixed}

@@ -4,4 +4,3 @@ options: {script: replica-set, delays: true, breaks: true, crashes: true, errors
 expected: holds
 distinct:
   - {size: {}, states: 563, since: 1.34}
-  - {size: {}, states: 563, release: mixed}

@@ -4,4 +4,3 @@ options: {script: replication, crashes: true}
 expected: holds
 distinct:
   - {size: {}, states: 59, since: 1.34}
-  - {size: {}, states: 59, release: mixed}

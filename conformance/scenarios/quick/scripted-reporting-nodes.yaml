@@ -4,4 +4,3 @@ options: {script: reporting-nodes}
 expected: holds
 distinct:
   - {size: {}, states: 38, since: 1.34}
-  - {size: {}, states: 38, release: mixed}

@@ -4,4 +4,3 @@ options: {script: resources, delays: true, crashes: true}
 expected: holds
 distinct:
   - {size: {}, states: 222, since: 1.34}
-  - {size: {}, states: 222, release: mixed}

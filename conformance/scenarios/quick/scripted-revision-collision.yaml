@@ -4,4 +4,3 @@ options: {script: revision-collision}
 expected: holds
 distinct:
   - {size: {}, states: 11, since: 1.34}
-  - {size: {}, states: 11, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 34, release: 1.34}
   - {size: {}, states: 35, since: 1.36}
-  - {size: {}, states: 35, release: mixed}

@@ -6,4 +6,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 726, release: 1.34}
   - {size: {}, states: 744, since: 1.36}
-  - {size: {}, states: 744, release: mixed}

@@ -6,4 +6,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 514, release: 1.34}
   - {size: {}, states: 527, since: 1.36}
-  - {size: {}, states: 527, release: mixed}

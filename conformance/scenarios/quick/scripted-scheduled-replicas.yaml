@@ -5,4 +5,3 @@ expected: holds
 refines: [control_plane, conditional_binding]
 distinct:
   - {size: {}, states: 212, since: 1.34}
-  - {size: {}, states: 212, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [taint_eviction]
 distinct:
   - {size: {}, states: 33, since: 1.34}
-  - {size: {}, states: 33, release: mixed}

@@ -4,4 +4,3 @@ options: {script: silent-nodes, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 162, since: 1.34}
-  - {size: {}, states: 159, release: mixed}

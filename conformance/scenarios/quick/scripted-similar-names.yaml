@@ -4,4 +4,3 @@ options: {script: similar-names}
 expected: holds
 distinct:
   - {size: {}, states: 3, since: 1.34}
-  - {size: {}, states: 3, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [daemon_set]
 distinct:
   - {size: {}, states: 69, since: 1.34}
-  - {size: {}, states: 69, release: mixed}

@@ -6,4 +6,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 112, since: 1.34}
   - {size: {}, states: 113, since: 1.37}
-  - {size: {}, states: 113, release: mixed}

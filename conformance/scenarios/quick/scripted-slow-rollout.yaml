@@ -6,4 +6,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 73, release: 1.34}
   - {size: {}, states: 79, since: 1.36}
-  - {size: {}, states: 79, release: mixed}

@@ -4,4 +4,3 @@ options: {script: spent-quotas}
 expected: holds
 distinct:
   - {size: {}, states: 94, since: 1.34}
-  - {size: {}, states: 94, release: mixed}

@@ -4,4 +4,3 @@ options: {script: spread-replacement}
 expected: holds
 distinct:
   - {size: {}, states: 5, since: 1.34}
-  - {size: {}, states: 5, release: mixed}

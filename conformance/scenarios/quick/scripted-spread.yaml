@@ -5,4 +5,3 @@ expected: holds
 refines: [filters]
 distinct:
   - {size: {}, states: 54, since: 1.34}
-  - {size: {}, states: 54, release: mixed}

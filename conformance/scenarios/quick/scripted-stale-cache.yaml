@@ -4,4 +4,3 @@ options: {script: stale-cache}
 expected: holds
 distinct:
   - {size: {}, states: 60, since: 1.34}
-  - {size: {}, states: 60, release: mixed}

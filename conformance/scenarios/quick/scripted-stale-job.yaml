@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 20, release: 1.34}
   - {size: {}, states: 16, since: 1.36}
-  - {size: {}, states: 20, release: mixed}

@@ -4,4 +4,3 @@ options: {script: stale-owners, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 275, since: 1.34}
-  - {size: {}, states: 275, release: mixed}

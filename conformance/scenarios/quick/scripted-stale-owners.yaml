@@ -4,4 +4,3 @@ options: {script: stale-owners}
 expected: holds
 distinct:
   - {size: {}, states: 18, since: 1.34}
-  - {size: {}, states: 18, release: mixed}

@@ -4,4 +4,3 @@ options: {script: starting-job}
 expected: holds
 distinct:
   - {size: {}, states: 6, since: 1.34}
-  - {size: {}, states: 6, release: mixed}

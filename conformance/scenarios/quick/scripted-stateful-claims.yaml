@@ -5,4 +5,3 @@ expected: holds
 refines: [stateful_set]
 distinct:
   - {size: {}, states: 29, since: 1.34}
-  - {size: {}, states: 29, release: mixed}

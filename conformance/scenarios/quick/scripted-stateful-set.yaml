@@ -6,4 +6,3 @@ refines: [stateful_set]
 distinct:
   - {size: {}, states: 723, release: 1.34}
   - {size: {}, states: 729, since: 1.36}
-  - {size: {}, states: 723, release: mixed}

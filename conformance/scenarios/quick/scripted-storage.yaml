@@ -6,4 +6,3 @@ refines: [volume_binding]
 distinct:
   - {size: {}, states: 178, release: 1.34}
   - {size: {}, states: 188, since: 1.36}
-  - {size: {}, states: 188, release: mixed}

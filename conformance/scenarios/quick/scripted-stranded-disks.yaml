@@ -4,4 +4,3 @@ options: {script: stranded-disks}
 expected: holds
 distinct:
   - {size: {}, states: 67, since: 1.34}
-  - {size: {}, states: 67, release: mixed}

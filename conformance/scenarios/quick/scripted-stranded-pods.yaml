@@ -4,4 +4,3 @@ options: {script: stranded-pods, delays: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 101, since: 1.34}
-  - {size: {}, states: 101, release: mixed}

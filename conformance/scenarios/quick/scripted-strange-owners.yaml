@@ -4,4 +4,3 @@ options: {script: strange-owners}
 expected: holds
 distinct:
   - {size: {}, states: 10, since: 1.34}
-  - {size: {}, states: 10, release: mixed}

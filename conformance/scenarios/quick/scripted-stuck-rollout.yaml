@@ -6,4 +6,3 @@ refines: [surge]
 distinct:
   - {size: {}, states: 493, release: 1.34}
   - {size: {}, states: 570, since: 1.36}
-  - {size: {}, states: 570, release: mixed}

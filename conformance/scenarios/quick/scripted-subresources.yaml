@@ -4,4 +4,3 @@ options: {script: subresources, races: true}
 expected: holds
 distinct:
   - {size: {}, states: 531, since: 1.34}
-  - {size: {}, states: 531, release: mixed}

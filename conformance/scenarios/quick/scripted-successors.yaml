@@ -4,4 +4,3 @@ options: {script: successors}
 expected: holds
 distinct:
   - {size: {}, states: 43, since: 1.34}
-  - {size: {}, states: 43, release: mixed}

@@ -4,4 +4,3 @@ options: {script: surging-walk}
 expected: holds
 distinct:
   - {size: {}, states: 327, since: 1.34}
-  - {size: {}, states: 327, release: mixed}

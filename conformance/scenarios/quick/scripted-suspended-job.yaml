@@ -4,4 +4,3 @@ options: {script: suspended-job, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 236, since: 1.34}
-  - {size: {}, states: 236, release: mixed}

@@ -4,4 +4,3 @@ options: {script: taints, delays: true, errors: true, fixed: true}
 expected: holds
 distinct:
   - {size: {}, states: 104, since: 1.34}
-  - {size: {}, states: 98, release: mixed}

@@ -4,4 +4,3 @@ options: {script: taints, delays: true, errors: true}
 expected: holds
 distinct:
   - {size: {}, states: 79, since: 1.34}
-  - {size: {}, states: 79, release: mixed}

@@ -4,4 +4,3 @@ options: {script: two-owners, races: true, delays: true, breaks: true, errors: t
 expected: holds
 distinct:
   - {size: {}, states: 463, since: 1.34}
-  - {size: {}, states: 463, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 112, release: 1.34}
   - {size: {}, states: 116, since: 1.36}
-  - {size: {}, states: 116, release: mixed}

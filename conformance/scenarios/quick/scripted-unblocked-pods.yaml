@@ -5,4 +5,3 @@ expected: holds
 refines: [filters]
 distinct:
   - {size: {}, states: 111, since: 1.34}
-  - {size: {}, states: 111, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 65, release: 1.34}
   - {size: {}, states: 66, since: 1.36}
-  - {size: {}, states: 66, release: mixed}

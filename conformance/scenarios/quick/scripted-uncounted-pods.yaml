@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 120, release: 1.34}
   - {size: {}, states: 125, since: 1.36}
-  - {size: {}, states: 125, release: mixed}

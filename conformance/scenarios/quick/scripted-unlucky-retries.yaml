@@ -4,4 +4,3 @@ options: {script: unlucky-retries}
 expected: holds
 distinct:
   - {size: {}, states: 50, since: 1.34}
-  - {size: {}, states: 50, release: mixed}

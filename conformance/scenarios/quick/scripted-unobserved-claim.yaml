@@ -5,4 +5,3 @@ refines: [volume_binding]
 expected: holds
 distinct:
   - {size: {}, states: 15, since: 1.34}
-  - {size: {}, states: 15, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 refines: [volume_binding]
 distinct:
   - {size: {}, states: 16, since: 1.34}
-  - {size: {}, states: 16, release: mixed}

@@ -4,4 +4,3 @@ options: {script: unobserved-node}
 expected: holds
 distinct:
   - {size: {}, states: 23, since: 1.34}
-  - {size: {}, states: 23, release: mixed}

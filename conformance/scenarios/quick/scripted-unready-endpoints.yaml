@@ -5,4 +5,3 @@ expected: holds
 refines: [endpoints]
 distinct:
   - {size: {}, states: 159, since: 1.34}
-  - {size: {}, states: 159, release: mixed}

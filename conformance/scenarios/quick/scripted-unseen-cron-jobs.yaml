@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 51, since: 1.34}
   - {size: {}, states: 59, since: 1.37}
-  - {size: {}, states: 51, release: mixed}

@@ -4,4 +4,3 @@ options: {script: unseen-nodes, fixed: true}
 expected: holds
 distinct:
   - {size: {}, states: 36, since: 1.34}
-  - {size: {}, states: 36, release: mixed}

@@ -4,4 +4,3 @@ options: {script: unseen-old-pod}
 expected: holds
 distinct:
   - {size: {}, states: 20, since: 1.34}
-  - {size: {}, states: 20, release: mixed}

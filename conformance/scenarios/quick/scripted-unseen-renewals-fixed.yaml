@@ -4,4 +4,3 @@ options: {script: unseen-renewals, errors: true, fixed: true}
 expected: holds
 distinct:
   - {size: {}, states: 40, since: 1.34}
-  - {size: {}, states: 40, release: mixed}

@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 21, since: 1.34}
   - {size: {}, states: 17, since: 1.37}
-  - {size: {}, states: 21, release: mixed}

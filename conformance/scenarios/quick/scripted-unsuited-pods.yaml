@@ -4,4 +4,3 @@ options: {script: unsuited-pods}
 expected: holds
 distinct:
   - {size: {}, states: 56, since: 1.34}
-  - {size: {}, states: 56, release: mixed}

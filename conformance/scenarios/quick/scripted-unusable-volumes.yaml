@@ -5,4 +5,3 @@ expected: holds
 distinct:
   - {size: {}, states: 21, release: 1.34}
   - {size: {}, states: 22, since: 1.36}
-  - {size: {}, states: 22, release: mixed}

@@ -4,4 +4,3 @@ options: {script: updates, races: true}
 expected: holds
 distinct:
   - {size: {}, states: 518, since: 1.34}
-  - {size: {}, states: 518, release: mixed}

@@ -4,4 +4,3 @@ options: {script: volume-walk}
 expected: holds
 distinct:
   - {size: {}, states: 451, since: 1.34}
-  - {size: {}, states: 452, release: mixed}

@@ -5,4 +5,3 @@ options: {script: webhooks}
 expected: holds
 distinct:
   - {size: {}, states: 24, since: 1.36}
-  - {size: {}, states: 24, release: mixed}

@@ -4,4 +4,3 @@ options: {script: woken-drivers}
 expected: holds
 distinct:
   - {size: {}, states: 49, since: 1.34}
-  - {size: {}, states: 49, release: mixed}

@@ -4,4 +4,3 @@ options: {script: woken-endpoints}
 expected: holds
 distinct:
   - {size: {}, states: 42, since: 1.34}
-  - {size: {}, states: 42, release: mixed}

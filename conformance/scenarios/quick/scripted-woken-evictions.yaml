@@ -4,4 +4,3 @@ options: {script: woken-evictions}
 expected: holds
 distinct:
   - {size: {}, states: 34, since: 1.34}
-  - {size: {}, states: 34, release: mixed}

@@ -4,4 +4,3 @@ options: {script: woken-jobs}
 expected: holds
 distinct:
   - {size: {}, states: 78, since: 1.34}
-  - {size: {}, states: 78, release: mixed}

@@ -6,4 +6,3 @@ refines: [surge, rolling_update]
 distinct:
   - {size: {}, states: 85, release: 1.34}
   - {size: {}, states: 109, since: 1.36}
-  - {size: {}, states: 109, release: mixed}

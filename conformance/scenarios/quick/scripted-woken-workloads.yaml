@@ -4,4 +4,3 @@ options: {script: woken-workloads}
 expected: holds
 distinct:
   - {size: {}, states: 189, since: 1.34}
-  - {size: {}, states: 189, release: mixed}

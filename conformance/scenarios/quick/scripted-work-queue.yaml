@@ -4,4 +4,3 @@ options: {script: work-queue, delays: true}
 expected: holds
 distinct:
   - {size: {}, states: 91, since: 1.34}
-  - {size: {}, states: 91, release: mixed}

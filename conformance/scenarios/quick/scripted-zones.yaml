@@ -4,4 +4,3 @@ options: {script: zones}
 expected: holds
 distinct:
   - {size: {}, states: 44, since: 1.34}
-  - {size: {}, states: 43, release: mixed}

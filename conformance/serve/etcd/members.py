@@ -24,7 +24,6 @@ from kubeproof.impl.control_plane.faults import Faults, Report
 from kubeproof.impl.control_plane.store_port import StorePort, StoreStream
 from kubeproof.impl.etcd.requests import MemberHeader, Request, Response
 from kubeproof.impl.raft.types import NO_ID
-from kubeproof.impl.release import MIXED
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import WatchRequest, WatchResponse
@@ -41,7 +40,7 @@ class Members:
         require_known("--faults", plan.faults, FAULTS)
         self.world = World(plan.seed)
         # The timers and connections are those of `simulate etcd`.
-        options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,), release=MIXED)
+        options = Options(plan.masters, nodes=0, bugs=switched_on(plan.bugs), without=(API_SERVER,), has_short_timeouts=True)
         self._cluster = Cluster(self.world, options, Unobserved())
 
         def report_fault(name: str, where: str, seconds: int) -> None:

@@ -1,1 +1,1 @@
-"""What the API server of a release drops, accepts or rejects, where it differs from the mix, whose rules are in registry/."""
+"""What the API server of a release drops, accepts or rejects, where it differs from the common rules in registry/."""

@@ -55,7 +55,7 @@ def validate(target: Target, value: Object, old: Object | None, context: Context
 
 
 def _find_tolerated(value: Object, resource: str, release: Release) -> Iterator[Match]:
-    """Yield the fields whose values the mix rejects and the release accepts."""
+    """Yield the fields whose values the common rules reject and the release accepts."""
     if resource == "horizontalpodautoscalers.autoscaling" and release.has(Behaviour.AUTOSCALER_MINIMUM_OF_ZERO):
         yield from (field for field in find_fields(value, "spec.minReplicas") if field.value == 0)
     if not release.has(Behaviour.INIT_RESIZE_RESTART_REJECTED):
@@ -110,7 +110,7 @@ def _check_restart_rules(value: Object, resource: str) -> Iterator[Cause]:
 
 
 def _check_update(target: Target, value: Object, old: Object, release: Release) -> Iterator[Cause]:
-    """Yield the problems of an update that the mix accepts."""
+    """Yield the problems of an update that the common rules accept."""
     match target.kind.resource, target.subresource:
         case "jobs.batch", "" if not release.has(Behaviour.SUSPENDED_JOBS_MUTABLE):
             if old["status"].get("startTime") or _list_resources(value) != _list_resources(old):

@@ -18,7 +18,7 @@ from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.inputs.field_history import find_lifetime
-from kubeproof.impl.release import GATED_FIELDS, MIXED, SUPPORTED, Release
+from kubeproof.impl.release import GATED_FIELDS, SUPPORTED, Release
 
 DATABASE = """
 apiVersion: apps/v1
@@ -131,43 +131,36 @@ def test_the_most_specific_release_counts(results):
     assert [result["release"] for result in results("verify --release 1.37")] == ["1.37"] * 3
 
 
-def test_a_placement_names_the_release_or_the_mix(results):
+def test_a_placement_names_the_release(results):
     Path("node.yaml").write_text(NODE)
     command = "schedule --cluster node.yaml --pod db.yaml"
-    options = "", " --release 1.35", " --release mixed"
-    assert [results(command + option)[0]["release"] for option in options] == ["1.36", "1.35", MIXED.label]
+    options = "", " --release 1.35"
+    assert [results(command + option)[0]["release"] for option in options] == ["1.36", "1.35"]
 
 
 @pytest.mark.parametrize(
     ("text", "settings", "release", "count"),
     [
         ("", [], "1.36", None),
-        ("bugs: [controller-stale-leader]", [], MIXED, None),
-        ("distinct: [{size: {}, states: 5}]", [], MIXED, 5),
-        ("distinct: [{size: {}, states: 5}]", ["fault=pause"], MIXED, None),
-        ("distinct: [{size: {}, states: 5}]", ["release=1.36"], "1.36", None),
+        ("bugs: [controller-stale-leader]", [], "1.36", None),
+        ("distinct: [{size: {}, states: 5}]", [], "1.36", 5),
+        ("distinct: [{size: {}, states: 5}]", ["fault=pause"], "1.36", None),
+        ("distinct: [{size: {}, states: 5}]", ["release=1.34"], "1.34", None),
         ("distinct: [{size: {}, states: 5}]\nrelease: 1.34", [], "1.34", 5),
         ("distinct: [{size: {}, states: 5, release: 1.34}]", [], "1.36", None),
         ("distinct: [{size: {}, states: 5, release: 1.34}]", ["release=1.34"], "1.34", 5),
     ],
 )
-def test_only_bugs_and_counts_without_a_release_keep_a_scenario_in_the_mix(text, settings, release, count):
+def test_a_count_is_of_the_release_of_its_scenario_unless_it_names_one(text, settings, release, count):
     Path("own.yaml").write_text(f"system: failover\n{text}")
     scenario = load("own.yaml", settings)
     assert (scenario.find_release(), scenario.get_pinned_count()) == (release, count)
 
 
-def test_a_run_stores_the_default_release_and_one_without_any_is_of_the_mix(results):
+def test_a_run_stores_the_default_release(results):
     command = "explore failover --set fault=pause deletions=0 --forbid more_pods"
     [result] = results(command)
     assert [each["release"] for each in (result, *results(f"replay {result['counterexample']}"))] == ["1.36"] * 2
-    [result] = results("explore failover-repeated-work")
-    first, *events = Path(result["counterexample"]).read_text().splitlines()
-    header = json.loads(first)
-    del header["options"]["release"]
-    Path("old.ndjson").write_text("\n".join([json.dumps(header), *events, ""]))
-    [replayed] = results("replay old.ndjson")
-    assert (replayed["verdict"], replayed["release"]) == ("holds", MIXED.label)
 
 
 @pytest.mark.parametrize(("version", "release"), [("v1.34.3", "1.34"), ("v1.29.1", "1.34"), ("unknown", "1.36")])
@@ -202,8 +195,8 @@ def test_a_plan_gives_its_release_to_the_cluster():
 def test_envtest_has_the_version_and_the_gates_of_its_release(run):
     run("envtest assets --release 1.34")
     assert subprocess.check_output(["assets/kube-apiserver", "--version"], text=True) == "Kubernetes v1.34.3\n"
-    values = [find_supported_values("MaxUnavailableStatefulSet", release) for release in (Release.V1_34, Release.V1_37, MIXED)]
-    assert values == [{False}, {True}, {False, True}]
+    values = [find_supported_values("MaxUnavailableStatefulSet", release) for release in (Release.V1_34, Release.V1_37)]
+    assert values == [{False}, {True}]
 
 
 @pytest.mark.parametrize(

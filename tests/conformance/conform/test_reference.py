@@ -6,12 +6,13 @@ import pytest
 
 from kubeproof.conformance.conform.components import add_flags
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
-from kubeproof.conformance.conform.reference import choose_twin, is_modelled, make_reference_command
+from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Operator, Point
 from kubeproof.conformance.operators.harness.record import Entry
 from kubeproof.conformance.operators.harness.replacement import Replacement, read_options
 from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
 from kubeproof.conformance.systems.kubernetes.explain.journal import POSTPONED, list_calls
 from kubeproof.impl.client.candidate import Candidate
@@ -164,15 +165,14 @@ def test_only_a_known_release_with_its_default_features_is_modelled(version, fla
     [
         (None, None, "1.36"),
         (None, "v1.34.3", "1.34"),
-        ("mixed", None, "mixed"),
-        ("mixed", "v1.29.4", "1.34"),
-        ("mixed", "v1.36.0-eks-1", "1.36"),
-        ("mixed", "v1.99.0", SUPPORTED[-1]),
+        (None, "v1.29.4", "1.34"),
+        (None, "v1.36.0-eks-1", "1.36"),
+        (None, "v1.99.0", SUPPORTED[-1]),
         ("1.35", "v1.34.3", "1.35"),
     ],
 )
 def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(selected, version, release):
-    assert choose_twin(selected, version).model == release
+    assert choose_release(selected, [version]).model == release
 
 
 def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):

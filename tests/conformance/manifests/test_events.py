@@ -23,7 +23,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import make_local_executor
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 from tests.conformance.manifests import builders as b
 from tests.recorded import TESTDATA
 from tests.timing import expire_after
@@ -151,13 +151,6 @@ def test_a_budget_that_is_not_counted_during_a_failover_lets_a_second_pod_go() -
     objects = [*b.nodes(3), b.workload("db", 2, "StatefulSet", pod=b.apart("db")), b.budget("db", maxUnavailable=1)]
     verdicts = [outcome(objects, event).properties["budget_kept"] for event in ("drain+failover", "rollout+drain+failover")]
     assert verdicts == ["holds", "violated"]
-
-
-def test_a_stale_successor_updates_a_second_node_of_a_daemon_set() -> None:
-    objects = [*b.nodes(3), b.workload("agent", 1, "DaemonSet"), b.budget("agent", minAvailable=2)]
-    problem = Problem(tuple(objects), release=MIXED)  # Only the mix lets a controller start with a stale cache.
-    found = [outcome(problem, event).counterexamples for event in ("rollout", "failover")]
-    assert [[each.violation.property for each in some] for some in found] == [[], ["budget_kept"]]
 
 
 def test_given_volumes_keep_pods_on_their_nodes() -> None:

@@ -19,7 +19,7 @@ from kubeproof.conformance.scenarios.scenario import (
     load_in_default_release,
     select_release,
 )
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, SUPPORTED
+from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED
 from tests.sampling import sample_first
 
 TEXTS = {path.stem: path.read_text() for group in GROUPS for path in list_shipped(group)}
@@ -72,7 +72,6 @@ def test_only_a_count_with_since_applies_to_later_releases(tmp_path, counts, exp
     file = write_counts(tmp_path, *(f"size: {{}}, states: {count}" for count in counts))
     assert [load(file, select_release(f"1.{minor}")).get_pinned_count() for minor in range(34, 38)] == expected
     assert load(file).find_release() is DEFAULT_RELEASE
-    assert load(file, select_release(MIXED)).get_pinned_count() is None
 
 
 def test_a_later_count_replaces_only_that_of_its_size_and_also_its_verdict(tmp_path):
@@ -93,7 +92,7 @@ def test_a_wrong_since_is_invalid(tmp_path, given):
         load(write_counts(tmp_path, f"size: {{}}, states: 5, {given}"))
 
 
-def test_no_count_selects_the_mix_by_naming_no_release():
+def test_each_shipped_count_names_its_release():
     assert [name for name in PINNED if re.search(r"states: \d+}", TEXTS[name])] == []
 
 
@@ -124,15 +123,13 @@ def test_a_scenario_has_its_verdict_and_count_in_another_release(name, release):
 
 def test_a_count_can_expect_another_verdict_in_its_release():
     own = load("failover-repeated-work")
-    assert (own.find_release(), own.expected, own.property) == (MIXED, Verdict.VIOLATED, "repeated_work")
+    assert (own.find_release(), own.expected, own.property) == ("1.34", Verdict.VIOLATED, "repeated_work")
     fixed = load_in_default_release("failover-repeated-work")
     assert (fixed.find_release(), fixed.expected, fixed.property) == (DEFAULT_RELEASE, Verdict.HOLDS, None)
 
 
 @pytest.mark.parametrize("name", ["scripted-namespaces", "scripted-lingering-namespace"])
-@pytest.mark.parametrize(
-    ("settings", "is_hazard"), [("errors=true", True), ("errors=false", False), ("errors=true release=mixed", False)]
-)
+@pytest.mark.parametrize(("settings", "is_hazard"), [("errors=true", True), ("errors=false", False)])
 def test_a_release_deletes_pods_first_only_while_no_request_fails(name, settings, is_hazard):
     model = load(name, settings.split()).model()
     assert (PODS_FIRST in [hazard.id for hazard in model.observable]) is is_hazard

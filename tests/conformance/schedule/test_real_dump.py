@@ -17,7 +17,6 @@ from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.installation import install
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.impl.release import MIXED
 from kubeproof.impl.scheduler.framework import schedule
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from tests.conformance.schedule.test_dumps import LIMITS, PLAIN, SANDBOX, URGENT, new
@@ -68,6 +67,6 @@ def test_pods_are_admitted_as_by_the_real_server(tmp_path):
     for pod, expected in zip(pods, real, strict=True):
         (tmp_path / "pod.json").write_text(json.dumps(pod))
         change = plan_change(saved, decoder.decode_all(read_manifests([str(tmp_path / "pod.json")], Limits())))
-        [attempt] = install(change, partial(schedule, DEFAULT_PROFILE), Limits(), ReleaseChoice(MIXED)).attempts.values()
+        [attempt] = install(change, partial(schedule, DEFAULT_PROFILE), Limits(), ReleaseChoice()).attempts.values()
         assert decisive(attempt.decision.state.pod.object) == decisive(expected)
     assert not decoder.ignored

@@ -1,10 +1,9 @@
-"""Single syncs of the Service controller, in a release and in the mix."""
+"""Single syncs of the Service controller."""
 
 import pytest
 
-from kubeproof.impl.cloud.balancers import EXCLUDED, FINALIZER, encode_fields, list_backends
-from kubeproof.impl.cloud.cloud import Behaviour, Cloud
-from kubeproof.impl.cloud.merged_service_sync import Memory
+from kubeproof.impl.cloud.balancers import EXCLUDED, FINALIZER, list_backends
+from kubeproof.impl.cloud.cloud import Cloud
 from kubeproof.impl.cloud.resources import Balancer, Resources
 from kubeproof.impl.cloud.services import SYNCED_SERVICES, controllers
 from kubeproof.impl.cloud.taints import TO_BE_DELETED
@@ -19,21 +18,17 @@ from tests.impl.syncs import (
     make,
     make_node,
     make_view,
-    sync,
 )
 
 NEW = make("Service", spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
 WEB = edit(NEW, metadata={"finalizers": [FINALIZER]}, status={"loadBalancer": {"ingress": [{"ip": "192.0.2.10"}]}})
 INTERNAL = make("Service", spec={"type": "ClusterIP"})
-OF_SERVICES, OF_NODES, MERGED = controllers(Cloud())
-SYNCED = Memory(encode_fields(WEB))
-ENSURE, UPDATE, DELETE = "EnsureLoadBalancer", "UpdateLoadBalancer", "EnsureLoadBalancerDeleted"
+OF_SERVICES, OF_NODES = controllers(Cloud())
+ENSURE, DELETE = "EnsureLoadBalancer", "EnsureLoadBalancerDeleted"
 
 
-def make_cloud(*refused, **behaviour):
-    return Cloud(
-        Resources(balancers=(Balancer("default/web", (), (), "192.0.2.10"),)), Behaviour(frozenset(refused), **behaviour)
-    )
+def make_cloud():
+    return Cloud(Resources(balancers=(Balancer("default/web", (), (), "192.0.2.10"),)))
 
 
 def list_calls(cloud):
@@ -53,7 +48,7 @@ def list_calls(cloud):
     ],
 )
 def test_the_changes_of_a_service_that_start_a_sync(old, new, keys):
-    assert list_keys(OF_SERVICES, old, new) == list_keys(MERGED, old, new) == keys
+    assert list_keys(OF_SERVICES, old, new) == keys
 
 
 @pytest.mark.parametrize(
@@ -70,7 +65,7 @@ def test_the_changes_of_a_service_that_start_a_sync(old, new, keys):
 def test_the_changes_of_a_node(change, is_backend, starts_sync):
     node = make_node(**change)
     assert bool(list_backends(make_view(node))) == is_backend
-    assert bool(list_keys(OF_NODES, make_node(), node)) == bool(list_keys(MERGED, make_node(), node, WEB)) == starts_sync
+    assert bool(list_keys(OF_NODES, make_node(), node)) == starts_sync
 
 
 @pytest.mark.parametrize(
@@ -90,31 +85,3 @@ def test_the_calls_of_a_release(cached, synced, codes, calls, has_failed):
     view.put(SYNCED_SERVICES, KEY, synced)
     done = Sync(controllers(cloud)[0].reconcile(view, None, KEY, NOW), cached, {"PATCH": codes})
     assert (list_calls(cloud), done.has_failed) == (calls, has_failed)
-
-
-@pytest.mark.parametrize(
-    ("cached", "memory", "refused", "calls", "writes"),
-    [
-        ([NEW], None, [], [ENSURE], 2),
-        ([WEB], SYNCED, [], [], 0),
-        ([WEB, make_node()], None, [], [ENSURE], 0),
-        ([WEB, make_node()], SYNCED, [], [UPDATE], 0),
-        ([WEB, make_node()], SYNCED, [UPDATE], [UPDATE, ENSURE], 0),
-        ([edit(WEB, metadata=DELETED)], SYNCED, [], [DELETE], 2),
-        ([INTERNAL], SYNCED, [], [DELETE], 0),
-        ([], SYNCED, [], [DELETE], 0),
-        ([], None, [], [], 0),
-    ],
-)
-def test_the_calls_of_the_mix(cached, memory, refused, calls, writes):
-    cloud = make_cloud(*refused)
-    done = sync(controllers(cloud)[2], *cached, memory=memory)
-    assert (list_calls(cloud), len(done.writes)) == (calls, writes)
-
-
-@pytest.mark.parametrize(
-    ("refused", "code", "failures", "after_s", "counted"), [([], 200, 1, 3, 1), ([ENSURE], 200, 1, 10, 2), ([], 500, 9, 300, 10)]
-)
-def test_the_mix_waits_for_a_slow_call_and_backs_off_after_a_failure(refused, code, failures, after_s, counted):
-    done = sync(controllers(make_cloud(*refused, slow_s=3))[2], NEW, memory=Memory(failures=failures), fails={"PATCH": code})
-    assert (done.after_s, done.memory.failures) == (after_s, counted)

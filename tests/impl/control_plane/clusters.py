@@ -11,6 +11,9 @@ from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
 
 COMPONENTS = (CONTROLLER_MANAGER, USER_AGENT, SCHEDULER)
+REAL = {}
+FENCED = {"is_fenced": True, "has_short_timeouts": True}
+"""The options of a cluster or of its connections, without fencing and with it."""
 
 
 def build(*components, masters=1, nodes=0, seed=1, observer=None, **options):
@@ -80,10 +83,10 @@ class Peer(Process):
 class Pair:
     """The peers `a` and `b` in a network."""
 
-    def __init__(self, kind=Connections, release=DEFAULT_RELEASE):
+    def __init__(self, kind=Connections, **mode):
         self.world = World(1)
         self.network = Network(self.world, lambda *lost: self.connections.lost(*lost))
-        self.connections = kind(self.world, self.network, release)
+        self.connections = kind(self.world, self.network, DEFAULT_RELEASE, **mode)
         self.a = self.add("a")
         self.b = self.add("b")
 

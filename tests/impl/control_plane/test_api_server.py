@@ -3,15 +3,24 @@
 import pytest
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, create, get, merge, replace
+from kubeproof.impl.client.requests import (
+    CONFIG_MAPS,
+    ENDPOINTS,
+    PODS,
+    SERVICE_ACCOUNTS,
+    create,
+    delete_by_name,
+    get,
+    merge,
+    replace,
+)
 from kubeproof.impl.control_plane.api_server import NO_ANSWER, Unobserved
 from kubeproof.impl.control_plane.cluster import SHORT
 from kubeproof.impl.control_plane.endpoint import has_etcd
 from kubeproof.impl.control_plane.messages import Call, Close, StoreCall
 from kubeproof.impl.control_plane.operations import BUMP, restore_etcd
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
 from kubeproof.impl.store.requests import CompactionRequest
-from tests.impl.control_plane.clusters import Peer, build, call, read, run, start, wait
+from tests.impl.control_plane.clusters import FENCED, REAL, Peer, build, call, read, run, start, wait
 
 MAPS = CONFIG_MAPS.path("default")
 WATCH = Request.to("GET", f"{MAPS}?watch=1")
@@ -106,9 +115,9 @@ def test_a_write_starts_from_the_cache_which_never_decides():
     assert "data" not in read(cluster, path)
 
 
-@pytest.mark.parametrize(("release", "timeout_s"), [(DEFAULT_RELEASE, 60), (MIXED, 15)])
-def test_a_lost_request_to_etcd_times_out(release, timeout_s):
-    cluster = start(release=release)
+@pytest.mark.parametrize(("mode", "timeout_s"), [(REAL, 60), (FENCED, 15)])
+def test_a_lost_request_to_etcd_times_out(mode, timeout_s):
+    cluster = start(**mode)
     client = Peer("client", cluster.connections, cluster.world)
     cluster.network.swallow = lambda message: isinstance(message, StoreCall)
     client.send("api-1", Call("client", 0, get(f"{MAPS}/a"), 100))
@@ -117,9 +126,9 @@ def test_a_lost_request_to_etcd_times_out(release, timeout_s):
     assert [reply.response.code for reply in client.got] == [500, 504]
 
 
-@pytest.mark.parametrize(("release", "code", "created"), [(DEFAULT_RELEASE, 201, 1), (MIXED, NO_ANSWER.code, 0)])
-def test_only_a_real_release_serves_the_requests_that_have_waited_for_a_stall(release, code, created):
-    cluster, responses = start(release=release), []
+@pytest.mark.parametrize(("mode", "code", "created"), [(REAL, 201, 1), (FENCED, NO_ANSWER.code, 0)])
+def test_only_a_real_release_serves_the_requests_that_have_waited_for_a_stall(mode, code, created):
+    cluster, responses = start(**mode), []
     cluster.servers[0].pause()
     cluster.ports[0].ask(make_creation("a"), responses.append)
     run(cluster, 10)
@@ -179,7 +188,7 @@ def compact_while_paused(cluster, follower, write):
     cluster.etcd[follower].resume()
 
 
-@pytest.mark.parametrize("release", [DEFAULT_RELEASE, MIXED], ids=["default", "mixed"])
+@pytest.mark.parametrize("mode", [REAL, FENCED], ids=["default", "fenced"])
 @pytest.mark.parametrize(
     ("write", "events", "names"),
     [
@@ -188,8 +197,8 @@ def compact_while_paused(cluster, follower, write):
         pytest.param(make_creation("b"), ["b"], ["a", "b"], id="a creation has no previous value"),
     ],
 )
-def test_watches_end_if_the_previous_value_of_a_change_is_compacted(release, write, events, names):
-    cluster = start(masters=3, release=release)
+def test_watches_end_if_the_previous_value_of_a_change_is_compacted(mode, write, events, names):
+    cluster = start(masters=3, **mode)
     follower = find_master(cluster, is_leader=False)
     send(cluster, make_creation("a"), follower)
     watch = send(cluster, WATCH, follower).body
@@ -237,3 +246,17 @@ def test_an_observer_gets_the_transactions_of_clients_and_the_times_of_the_wall_
     send(cluster, get(f"{MAPS}/a"))
     assert (proposed, code) == (["POST"], 201)
     assert wall < begun < ended < wall + 0.1
+
+
+def test_a_pod_is_warned_of_a_missing_config_map_and_its_shortened_grace_period_ends_now():
+    cluster = start()
+    send(cluster, create(SERVICE_ACCOUNTS.path("default"), {"metadata": {"name": "default"}}))
+    run(cluster, 1)
+    container = {"name": "a", "image": "a", "envFrom": [{"configMapRef": {"name": "typo"}}]}
+    pod = {"metadata": {"name": "a"}, "spec": {"nodeName": "node-1", "containers": [container]}}
+    [warning] = send(cluster, create(PODS.path("default"), pod)).warnings
+    assert "without their ConfigMap typo" in warning
+    send(cluster, delete_by_name(PODS.path("default", "a")))
+    run(cluster, 5)
+    shortened = send(cluster, delete_by_name(PODS.path("default", "a"), gracePeriodSeconds=2))
+    assert shortened.body["metadata"]["deletionGracePeriodSeconds"] == 1

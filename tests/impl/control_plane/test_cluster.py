@@ -7,8 +7,8 @@ from kubeproof.impl.control_plane.cluster import SHORT, Flags
 from kubeproof.impl.control_plane.components import cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names, get_alias, get_flag_name
 from kubeproof.impl.election.coordinator import Coordinator
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
-from tests.impl.control_plane.clusters import COMPONENTS, build, wait
+from kubeproof.impl.release import Release
+from tests.impl.control_plane.clusters import COMPONENTS, FENCED, REAL, build, wait
 
 
 @pytest.mark.parametrize(("is_external", "hosts"), [(False, ["cp-1", "cp-2"]), (True, ["etcd-host-1", "etcd-host-2"])])
@@ -26,16 +26,16 @@ def test_each_process_has_its_machine(is_external, hosts):
 
 
 def test_only_a_real_release_has_a_balancer_with_checks():
-    assert build(masters=2, release=MIXED).address == ["api-1", "api-2"]
+    assert build(masters=2, **FENCED).address == ["api-1", "api-2"]
     cluster = build(SCHEDULER, CONTROLLER_MANAGER, flags=Flags(balanced=(SCHEDULER,)))
     cluster.servers[0].crash()
     assert wait(cluster, lambda: not cluster.address.list_healthy()) <= 10
     assert [component.connection.server for component in cluster.components] == ["api-1", None]
 
 
-@pytest.mark.parametrize(("release", "timers_ms"), [(DEFAULT_RELEASE, (50, 700)), (MIXED, (200, 2000))])
-def test_the_timers_of_etcd(release, timers_ms):
-    options = build(release=release, flags=Flags(heartbeat_ms=50, election_timeout_ms=700)).etcd[0].options
+@pytest.mark.parametrize(("mode", "timers_ms"), [(REAL, (50, 700)), (FENCED, (200, 2000))])
+def test_the_timers_of_etcd(mode, timers_ms):
+    options = build(**mode, flags=Flags(heartbeat_ms=50, election_timeout_ms=700)).etcd[0].options
     assert (options.tick_ms, options.server.store.election_timeout_ms) == timers_ms
 
 
@@ -50,7 +50,7 @@ def test_nodes_get_their_flags_and_phases_of_their_own():
     ("options", "field", "values"),
     [
         ({}, "release_on_cancel", [False, False, True] * 2),
-        ({"release": MIXED}, "release_on_cancel", [True] * 6),
+        (FENCED, "release_on_cancel", [True] * 6),
         ({}, "coordinated", [False] * 6),
         ({"flags": Flags(coordinator=Coordinator())}, "coordinated", [True, False, True] * 2),
         ({"flags": Flags(elections={SCHEDULER: (30, 10, 2)})}, "lease_duration", [60, 60, 120] * 2),

@@ -9,9 +9,8 @@ from kubeproof.impl.control_plane.connection import Connection
 from kubeproof.impl.control_plane.endpoint import Balancer, Endpoint
 from kubeproof.impl.control_plane.machine import Machine
 from kubeproof.impl.control_plane.messages import Events, Reply
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
 from tests.impl.choices import Choices
-from tests.impl.control_plane.clusters import Pair, run, wait
+from tests.impl.control_plane.clusters import FENCED, REAL, Pair, run, wait
 
 READ = get(PODS.everywhere)
 WRITE = create(PODS.path("default"), {})
@@ -20,8 +19,8 @@ WRITE = create(PODS.path("default"), {})
 class Client(Pair):
     """A client of the servers `a` and `b`, whose jitter doubles each wait."""
 
-    def __init__(self, release=DEFAULT_RELEASE, *, is_balanced=False):
-        super().__init__(release=release)
+    def __init__(self, mode=REAL, *, is_balanced=False):
+        super().__init__(**mode)
         self.world.stream = lambda _name: Choices()
         self.responses, self.shown, self.unknown, self.notified = [], [], [], []
         self.connections.unanswered = self.unknown.append
@@ -108,11 +107,9 @@ def test_a_watch_delivers_its_events_until_it_ends():
     assert (client.shown, client.notified) == (["x", "y"], [watch])
 
 
-@pytest.mark.parametrize(
-    ("release", "waits_s"), [(DEFAULT_RELEASE, [1.6, 3.2, 6.4, 12.8, 25.6, 51.2, 60, 60]), (MIXED, [1, 1, 1])]
-)
-def test_an_informer_backs_off_and_starts_anew_after_two_minutes(release, waits_s):
-    client = Client(release)
+@pytest.mark.parametrize(("mode", "waits_s"), [(REAL, [1.6, 3.2, 6.4, 12.8, 25.6, 51.2, 60, 60]), (FENCED, [1, 1, 1])])
+def test_an_informer_backs_off_and_starts_anew_after_two_minutes(mode, waits_s):
+    client = Client(mode)
     for number, wait_s in enumerate(waits_s):
         watch = client.open()
         client.connection.disconnected(client.connection.server)

@@ -30,16 +30,15 @@ def get_revision(member):
     return member.member.server.kv.store.revision
 
 
-@pytest.mark.parametrize("awaits_readiness", [True, False])
-def test_the_only_member_can_hold_requests_until_it_has_committed_an_entry_of_its_new_term(awaits_readiness):
+def test_the_only_member_holds_requests_until_it_has_committed_an_entry_of_its_new_term():
     cluster, member = start_etcd()
     member.crash()
-    member.awaits_readiness, member.sync_ms = awaits_readiness, 100
+    member.sync_ms = 100
     member.start()
     responses = []
     cluster.store_ports[0].ask(RangeRequest(b"key", serializable=True), responses.append)
     run(cluster, 0.1)
-    assert len(responses) == (not awaits_readiness)
+    assert responses == []
     wait(cluster, lambda: responses)
     assert [response.count for response in responses] == [0]
 

@@ -9,9 +9,8 @@ from kubeproof.impl.client.requests import LEASES, get
 from kubeproof.impl.control_plane.machine import BEGIN_S, Machine
 from kubeproof.impl.control_plane.messages import Reply
 from kubeproof.impl.control_plane.program import Component, Elected
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
 from tests.impl.apiserver.client import Client
-from tests.impl.control_plane.clusters import Pair, run, wait
+from tests.impl.control_plane.clusters import FENCED, REAL, Pair, run, wait
 
 WORK = get("/version")
 
@@ -37,9 +36,9 @@ class Alarm:
             self.codes.append((yield WORK).code)
 
 
-def start(alarm, release=DEFAULT_RELEASE, period_s=None):
+def start(alarm, mode=REAL, period_s=None):
     """Start a component whose server never responds."""
-    pair = Pair(release=release)
+    pair = Pair(**mode)
     component = Component("alarm", Machine(pair.world, "host"), pair.connections, ["a"], lambda *_: alarm, period_s)
     component.start()
     return pair, component
@@ -73,10 +72,10 @@ def test_a_timer_is_set_again_if_the_clock_has_become_slower():
     assert alarm.worked == [10]
 
 
-@pytest.mark.parametrize(("release", "timeout_s"), [(DEFAULT_RELEASE, 60), (MIXED, 4)])
-def test_a_component_waits_for_each_response_until_it_times_out_or_disconnects(release, timeout_s):
+@pytest.mark.parametrize(("mode", "timeout_s"), [(REAL, 60), (FENCED, 4)])
+def test_a_component_waits_for_each_response_until_it_times_out_or_disconnects(mode, timeout_s):
     alarm = Alarm(0, 1, requests=1)
-    pair, component = start(alarm, release)
+    pair, component = start(alarm, mode)
     run(pair, 2)
     component.work.note()
     run(pair, timeout_s)
@@ -91,8 +90,8 @@ def test_a_component_waits_for_each_response_until_it_times_out_or_disconnects(r
 class Election(Pair):
     """A leader that sends one request after the other, each of which takes a second. Its Lease was acquired at the start."""
 
-    def __init__(self, release, **options):
-        super().__init__(release=release)
+    def __init__(self, mode, **options):
+        super().__init__(**mode)
         self.client = Client()
         self.serves_leases = True
         self.worked_s, self.released = [], []
@@ -119,9 +118,9 @@ class Election(Pair):
         return self.client.get(LEASES.path("kube-system", "work"))["spec"].get("holderIdentity", "")
 
 
-@pytest.mark.parametrize(("release", "last_request_s"), [(DEFAULT_RELEASE, 11), (MIXED, 6)])
-def test_a_leader_that_cannot_renew_exits_and_is_restarted(release, last_request_s):
-    election = Election(release)
+@pytest.mark.parametrize(("mode", "last_request_s"), [(REAL, 11), (FENCED, 6)])
+def test_a_leader_that_cannot_renew_exits_and_is_restarted(mode, last_request_s):
+    election = Election(mode)
     election.serves_leases = False
     assert wait(election, lambda: not election.component.is_running) == pytest.approx(12, abs=0.15)
     assert (election.worked_s[-1], election.component.candidate) == (last_request_s, None)
@@ -129,7 +128,7 @@ def test_a_leader_that_cannot_renew_exits_and_is_restarted(release, last_request
 
 
 def test_a_fenced_leader_resumes_after_a_delayed_renewal():
-    election = Election(MIXED, request_timeout=7 * TICKS)
+    election = Election(FENCED, request_timeout=7 * TICKS)
     election.serves_leases = False
     run(election, 7.5)
     election.serves_leases = True
@@ -138,9 +137,9 @@ def test_a_fenced_leader_resumes_after_a_delayed_renewal():
     assert 8 not in election.worked_s
 
 
-@pytest.mark.parametrize(("release", "is_released"), [(DEFAULT_RELEASE, True), (MIXED, False)])
-def test_a_fenced_leader_does_not_release_a_lease_that_it_has_failed_to_renew(release, is_released):
-    election = Election(release, release_on_cancel=True)
+@pytest.mark.parametrize(("mode", "is_released"), [(REAL, True), (FENCED, False)])
+def test_a_fenced_leader_does_not_release_a_lease_that_it_has_failed_to_renew(mode, is_released):
+    election = Election(mode, release_on_cancel=True)
     election.serves_leases = False
     run(election, 11.5)
     election.serves_leases = True
@@ -149,10 +148,10 @@ def test_a_fenced_leader_does_not_release_a_lease_that_it_has_failed_to_renew(re
     assert (election.read_holder() == "") == is_released
 
 
-@pytest.mark.parametrize(("release", "exit_s"), [(DEFAULT_RELEASE, 0), (MIXED, 1)])
+@pytest.mark.parametrize(("mode", "exit_s"), [(REAL, 0), (FENCED, 1)])
 @pytest.mark.parametrize("releases", [False, True])
-def test_at_a_restart_only_a_fenced_leader_waits_for_its_last_response(release, exit_s, releases):
-    election = Election(release, release_on_cancel=releases)
+def test_at_a_restart_only_a_fenced_leader_waits_for_its_last_response(mode, exit_s, releases):
+    election = Election(mode, release_on_cancel=releases)
     election.component.restart()
     assert not election.component.leads
     assert round(wait(election, lambda: not election.component.is_running)) == exit_s

@@ -26,7 +26,7 @@ ADOPTION = ["GET jobs/web", "PATCH pods/a"]
 
 
 def claim_pods(view, _memory, key, _now):
-    return Next((yield from claim(view.release, view.get(JOBS, key), JOBS, PODS, view.all(PODS), finalizer=FINALIZER)))
+    return Next((yield from claim(view.get(JOBS, key), JOBS, PODS, view.all(PODS), finalizer=FINALIZER)))
 
 
 CLAIMER = Controller("claimer", (), claim_pods)

@@ -6,7 +6,6 @@ from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.controllers.daemon_pods import new_pod, target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Backoff, Memory, Stage, daemon_set
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
 from tests.impl.syncs import (
     DELETED,
     KEY,
@@ -127,11 +126,10 @@ def test_a_later_stage_omits_the_earlier_ones(stage, methods, generation):
     assert ([text.split()[0] for text in done.writes], done.status["observedGeneration"]) == (methods.split(), generation)
 
 
-@pytest.mark.parametrize(("release", "collisions"), [(DEFAULT_RELEASE, 3), (MIXED, None)])
-def test_after_a_conflict_only_the_counts_are_written(release, collisions):
-    done = sync_daemons("a-new, b-new", stored=[edit(WEB, status={"collisionCount": 3})], fails={"PUT": [409]}, release=release)
-    assert done.status.get("collisionCount") == collisions
-    assert sync_daemons("a-new, b-new", edit(WEB, status=done.status), release=release).writes == []
+def test_after_a_conflict_only_the_counts_are_written():
+    done = sync_daemons("a-new, b-new", stored=[edit(WEB, status={"collisionCount": 3})], fails={"PUT": [409]})
+    assert done.status.get("collisionCount") == 3
+    assert sync_daemons("a-new, b-new", edit(WEB, status=done.status)).writes == []
 
 
 def test_the_order_of_nodes_and_of_failed_pods_is_a_choice():

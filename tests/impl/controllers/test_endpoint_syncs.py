@@ -8,7 +8,7 @@ from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_M
 from kubeproof.impl.controllers.services import target_port
 from kubeproof.impl.controllers.slices import Group, planned
 from kubeproof.impl.controllers.topology_hints import ZONE, list_hinted_zones
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.impl.syncs import (
     DELETED,
     KEY,
@@ -90,7 +90,6 @@ def test_zones_get_endpoints_by_their_processors_unless_one_would_be_overloaded(
         (WEB, {"metadata": DELETED}, DEFAULT_RELEASE, "POST"),
         (edit(WEB, metadata=DELETED), {"metadata": DELETED}, DEFAULT_RELEASE, ""),
         (edit(WEB, metadata=DELETED), {"ports": []}, DEFAULT_RELEASE, "PUT"),
-        (edit(WEB, metadata=DELETED), {"ports": []}, MIXED, "DELETE"),
         (edit(WEB, spec={"ports": []}), {"ports": []}, DEFAULT_RELEASE, ""),
         (edit(WEB, spec={"ports": []}), {"ports": []}, Release.V1_34, "PUT"),
         (edit(WEB, spec={"type": "ExternalName"}), {"ports": []}, DEFAULT_RELEASE, ""),
@@ -134,12 +133,11 @@ def test_a_named_port_may_be_that_of_a_sidecar(policy, protocol, number):
     assert target_port({"targetPort": "http", "protocol": protocol}, pod) == number
 
 
-@pytest.mark.parametrize("release", [DEFAULT_RELEASE, MIXED])
 @pytest.mark.parametrize(("ready", "unready", "kept"), [(2, 1, [2, 1]), (2, 2, [2, 1]), (3, 1, [3, 0]), (4, 1, [3, 0])])
-def test_endpoints_over_capacity_lose_their_unready_addresses_first(monkeypatch, release, ready, unready, kept):
+def test_endpoints_over_capacity_lose_their_unready_addresses_first(monkeypatch, ready, unready, kept):
     monkeypatch.setattr(endpoints, "MOST", 3)
     pods = [make_backend(number, state) for number, state in enumerate(["unready"] * unready + ["ready"] * ready)]
-    [created] = sync(endpoints.ENDPOINTS_OF_SERVICES, WEB, *pods, release=release).bodies
+    [created] = sync(endpoints.ENDPOINTS_OF_SERVICES, WEB, *pods).bodies
     assert [len(created["subsets"][0].get(name, ())) for name in ("addresses", "notReadyAddresses")] == kept
     assert (endpoints.OVER_CAPACITY in created["metadata"]["annotations"]) == (ready + unready > 3)
 

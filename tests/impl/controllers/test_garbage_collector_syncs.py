@@ -6,7 +6,7 @@ from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.garbage_collector import FOREGROUND, Bereft, Item, garbage_collector
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import Release
 from tests.impl.syncs import (
     DELETED,
     KEY,
@@ -63,12 +63,11 @@ def test_an_owner_of_an_unwatched_kind_is_discovered_and_polled():
     assert (done.writes, done.after_s) == ([], 30)
 
 
-@pytest.mark.parametrize(("release", "policies"), [(DEFAULT_RELEASE, ["Foreground"]), (MIXED, [])])
-def test_a_cycle_is_unblocked(release, policies):
-    done = sync(CONTROLLER, POD, edit(OWNER, metadata=WAITING | owned_by(POD)), key=ITEM, release=release)
+def test_a_cycle_is_unblocked():
+    done = sync(CONTROLLER, POD, edit(OWNER, metadata=WAITING | owned_by(POD)), key=ITEM)
     [patch] = done.select("PATCH")
     assert [owner["blockOwnerDeletion"] for owner in patch["metadata"]["ownerReferences"]] == [False]
-    assert [body["propagationPolicy"] for body in done.select("DELETE")] == policies
+    assert [body["propagationPolicy"] for body in done.select("DELETE")] == ["Foreground"]
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,6 @@ from kubeproof.impl.controllers.bugs import AS_RELEASED, NO_BUGS, Bugs
 from kubeproof.impl.controllers.namespace import namespace
 from kubeproof.impl.controllers.root_certificates import root_certificates
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
-from kubeproof.impl.release import MIXED
 from tests.impl.apiserver.client import names
 from tests.impl.controllers.world import World
 from tests.impl.syncs import (
@@ -107,13 +106,6 @@ def test_a_namespace_is_finalized_only_if_all_resources_are_known_to_be_empty(st
 def test_a_failure_has_its_own_condition(fails, reason):
     done, _ = empty(fails=fails)
     assert [condition["reason"] for condition in done.status["conditions"] if condition["status"] == "True"] == [reason]
-
-
-def test_the_mix_skips_empty_collections_and_stops_at_a_failure():
-    done, written = empty(release=MIXED, fails={"PUT": [Response(200, edit(ENDING, metadata={"resourceVersion": "2"}))]})
-    final = done.bodies[-1]
-    assert (written, final["spec"], final["metadata"]["resourceVersion"]) == ("status finalize", {"finalizers": ["other"]}, "2")
-    assert empty(make_pod(metadata=INSIDE), release=MIXED, fails={"DELETE": 500})[1] == "pods"
 
 
 def test_the_wait_is_half_of_the_longest_grace_period():

@@ -6,7 +6,6 @@ import pytest
 
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED
 from tests.impl.controllers.nodes import MERGE, NODES, READY, Nodes
 from tests.impl.syncs import (
     make_node,
@@ -46,11 +45,9 @@ def test_a_taint_that_only_the_cache_has_needs_no_write(stored):
     assert sync(NODE_CONDITIONS, tainted, key=Key("", "node"), stored=stored).requests == ["GET nodes/node"]
 
 
-@pytest.mark.parametrize(
-    ("release", "keys"), [(DEFAULT_RELEASE, ["not-ready unreachable disk-pressure", ""]), (MIXED, ["disk-pressure unreachable"])]
-)
-def test_a_real_release_adds_taints_before_it_removes_others(release, keys):
+def test_taints_are_added_before_others_are_removed():
     status = {"conditions": [{"type": "Ready", "status": "Unknown"}, {"type": "DiskPressure", "status": "True"}]}
     node = make_node(spec={"taints": [{"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}]}, status=status)
-    patches = sync(NODE_CONDITIONS, node, key=Key("", "node"), release=release).select("PATCH")
-    assert [" ".join(taint["key"].partition("/")[2] for taint in body["spec"]["taints"]) for body in patches] == keys
+    patches = sync(NODE_CONDITIONS, node, key=Key("", "node")).select("PATCH")
+    keys = [" ".join(taint["key"].partition("/")[2] for taint in body["spec"]["taints"]) for body in patches]
+    assert keys == ["not-ready unreachable disk-pressure", ""]

@@ -8,7 +8,6 @@ import pytest
 
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.taint_eviction import taint_eviction, tolerance_s
-from kubeproof.impl.release import MIXED
 from tests.impl.controllers.nodes import MERGE, NODES, PODS, Nodes
 from tests.impl.syncs import (
     NOW,
@@ -61,7 +60,6 @@ PATIENT = make_pod(spec={"tolerations": [{"operator": "Exists", "tolerationSecon
         (PATIENT, {"memory": NOW}, EVICTION, None),
         (make_pod(state="unbound"), {}, [], None),
         (make_pod(state="deleted"), {}, EVICTION, None),
-        (make_pod(state="deleted"), {"release": MIXED}, [], None),
         (make_pod(status=holds("DisruptionTarget", reason="DeletionByTaintManager")), {}, EVICTION[1:], None),
         (make_pod(), {"stored": [TAINTED]}, [], None),
         (make_pod(), {"fails": {"PATCH": 404}}, EVICTION[:1], None),

@@ -16,7 +16,6 @@ from kubeproof.impl.controllers.volume_plugins import (
     PROVISIONERS,
 )
 from kubeproof.impl.controllers.volumes import BY_CONTROLLER, SELECTED_NODE, refer_to_claim
-from kubeproof.impl.release import MIXED
 from tests.impl.syncs import (
     DELETED,
     KEY,
@@ -79,7 +78,6 @@ FOLDER = annotate(DELETING, {PROVISIONED_BY: HOST_PATH}, finalizers=[IN_TREE_FIN
         ([annotate(DELETING, {PROVISIONED_BY: "example.com/disks"})], {}, "Released"),
         ([edit(DELETING, spec={"hostPath": None, "csi": {}})], {}, "Released"),
         ([FOLDER], {}, "Released PUT DELETE"),
-        ([FOLDER], {"release": MIXED}, "Released"),
         ([edit(FOLDER, status={"phase": "Released"})], {"fails": {"PUT": [500]}}, "PUT Failed"),
         ([RECYCLED, edit(USER, status={"phase": "Failed"})], {}, "Released POST"),
         ([RECYCLED, USER], {}, "Released"),

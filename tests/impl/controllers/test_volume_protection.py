@@ -10,7 +10,7 @@ from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS
 from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.client.workers import Workers
 from kubeproof.impl.controllers.volume_protection import CLAIM, CLAIM_PROTECTION, VOLUME, VOLUME_PROTECTION
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 from tests.impl.syncs import (
     DELETED,
     make,
@@ -105,7 +105,6 @@ def protect(release, *deleted):
         (Release.V1_32, ["cache"], False, 1, False),
         (Release.V1_32, [], False, 0, False),
         (Release.V1_31, ["cache"], False, 0, False),
-        (MIXED, ["cache"], False, 0, False),
     ],
 )
 def test_only_the_list_of_its_own_batch_and_a_lagging_cache_lose_a_claim(release, deleted, is_cached, idle_turns, is_lost):

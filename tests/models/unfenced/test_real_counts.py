@@ -87,7 +87,7 @@ def test_a_single_leader_does_so_after_a_lost_response(cluster):
 
 @pytest.mark.slow
 def test_with_the_response_it_counts_the_removed_pod_once(cluster):
-    """The cached pod still has its finalizer, but the Job expects its removal (REMOVED_PODS_AWAITED)."""
+    """The cached pod still has its finalizer, but the Job expects its removal (uidTrackingExpectations)."""
     leader = cluster.elect("job")
     cluster.create_workload(JOBS, completions=COMPLETIONS)
     (pod,) = cluster.wait_for_pods(1)

@@ -35,7 +35,6 @@ from kubeproof.impl.control_plane.cluster import API_SERVER, ELECTION_TIMEOUT_MS
 from kubeproof.impl.control_plane.faults import Faults
 from kubeproof.impl.raft.bugs import KNOWN_BUGS as RAFT_BUGS
 from kubeproof.impl.raft.bugs import Bugs as RaftBugs
-from kubeproof.impl.release import MIXED
 from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import Options as StoreOptions
 from kubeproof.impl.store.watch import WatchOptions
@@ -122,7 +121,7 @@ class _Simulation:
             quota_bytes=QUOTA_BYTES,
             applies_apart=True,
             raft_bugs=RaftBugs(**{name: True for name in plan.bugs if name in RAFT_BUGS}),
-            release=MIXED,  # Stored Runs of etcd name no release, and depend on its timers and connections.
+            has_short_timeouts=True,
         )
         self._cluster = Cluster(self._world, options, Unobserved())
         self._members = Members(self._world, self._cluster.etcd, self._cluster.store_ports, self._recording)

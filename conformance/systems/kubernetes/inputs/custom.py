@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_gro
 from kubeproof.conformance.systems.kubernetes.objects.fields import owners
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.strategy import Object
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import Behaviour
 
 ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
 AUTOSCALER = "HorizontalPodAutoscaler"
@@ -176,8 +176,10 @@ def _build(owner: Ref, manifest: Manifest, description: Description) -> Found:
         metadata["ownerReferences"] = [reference | {"controller": True}]
     value = {"apiVersion": VERSIONS[description.like], "kind": description.like, "metadata": metadata, "spec": spec}
     origin = replace(manifest.origin, first_line=manifest.origin.line, text=json.dumps(value), is_rendered=True, owner=str(owner))
-    # The schema of a custom kind may have more fields than the built-in one. The mix drops no `maxUnavailable`.
-    [found] = Decoder(is_strict=False, choice=ReleaseChoice(MIXED)).decode_all([Manifest(value, origin)])
+    # The schema of a custom kind may have more fields than the built-in one. This release keeps a `maxUnavailable`.
+    [found] = Decoder(is_strict=False, choice=ReleaseChoice(Behaviour.STATEFUL_SET_MAX_UNAVAILABLE.value.since)).decode_all(
+        [Manifest(value, origin)]
+    )
     return found
 
 

@@ -40,7 +40,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers import bugs as controller_bugs
-from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler import bugs as scheduler_bugs
 
 FAULTS = "faults"
@@ -50,8 +50,8 @@ OF_EACH_SCRIPT = {
     SETUP: "The API server accepts each request that sets up a script.",
 }
 """The properties that no script needs to list."""
-BROKEN_BY_ERRORS = {pods_leave_namespaces_first.id: Behaviour.FAILED_DELETIONS_SKIPPED}
-"""The rules that a release with the behaviour keeps only while no request fails."""
+BROKEN_BY_ERRORS = (pods_leave_namespaces_first.id,)
+"""The rules that Kubernetes keeps only while no request fails."""
 
 
 class Position(NamedTuple):
@@ -179,7 +179,7 @@ def model(
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
     chosen |= {LAG: lags, SLOW_CALL: slow_calls, LATE_CALL: late_calls, PAUSE: paused_calls}
     kinds = frozenset([kind for kind, is_on in chosen.items() if is_on])
-    executions = Executions(_declare_hazards_of_errors(explored) if errors else explored, kinds, faults)
+    executions = Executions(_declare_hazards(explored, BROKEN_BY_ERRORS) if errors else explored, kinds, faults)
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     prevention = explored.prevention or (ONLY_A_FIX if explored.fixed else "")
     always = [make_invariant(id_, sentence) for id_, sentence in (rules | OF_EACH_SCRIPT).items()]
@@ -210,12 +210,6 @@ def _inject_bugs(script: Script, bugs: Sequence[str]) -> Script:
         script = script._replace(controllers=[faulty.get(each.name, each) for each in script.controllers])
     switches = {name: True for name in bugs if name in scheduler_bugs.KNOWN_BUGS}
     return script._replace(scheduler_bugs=replace(script.scheduler_bugs, **switches))
-
-
-def _declare_hazards_of_errors(script: Script) -> Script:
-    """Return the script in which the rules that its release breaks after a failed request are hazards."""
-    broken = {id_ for id_, behaviour in BROKEN_BY_ERRORS.items() if script.release.has(behaviour)}
-    return _declare_hazards(script, broken)
 
 
 def _declare_hazards(script: Script, broken: Collection[str]) -> Script:

@@ -20,9 +20,9 @@ controller is 60 seconds instead of 1,000. These things are simplified:
 - Restores start from the latest state, so no acknowledged write is lost.
 - Each component sends its requests sequentially.
 
-Connections, etcd's elections and nodes have the timers of Kubernetes, and no leader is fenced. Only the mix of releases, on which
-the seeds of bugs and stored Runs depend, fences its leaders and has other timers: 15 seconds for a dead connection, 2 for etcd's
-election timeout and, except with `kubeproof serve`, 25 for a silent node.
+Connections, etcd's elections and nodes have the timers of Kubernetes, and no leader is fenced. With `--fenced`, which is the
+default with `--bug`, leaders are fenced and the timers differ: 15 seconds for a dead connection, 2 for etcd's election timeout
+and, except with `kubeproof serve`, 25 for a silent node.
 """
 
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import remake, simulate

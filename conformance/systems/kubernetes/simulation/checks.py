@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rule
 from kubeproof.conformance.systems.kubernetes.simulation import blame
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.commits import Commits
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import AWAITED, Problem, find_convergence_problems
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import Problem, find_convergence_problems
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED, Leaders
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
@@ -48,7 +48,6 @@ from kubeproof.impl.control_plane.cluster import Cluster, Options
 from kubeproof.impl.control_plane.connection import Shown
 from kubeproof.impl.control_plane.messages import Call, Events, StoreAnswer, StoreCall
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
-from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.world import World
 
 MEMBERS_RUN = "members_run"
@@ -75,7 +74,7 @@ class CheckedCluster:
         """Called when a property of NEEDS is violated, and the trace has its cause. It may raise that to end the run."""
         self.answered: Callable[[Call], object] = lambda _: None
         """Called when an API server has responded to a request."""
-        self._has_hazards = options.bugs == NO_BUGS and not options.release.has(Behaviour.LEADERS_FENCED)
+        self._has_hazards = options.bugs == NO_BUGS and not options.is_fenced
         self._checked: set[str] = set()
         self._findings: dict[str, AnyFinding] = {}
         """The first violation of each property about responses, watches and leaders."""
@@ -115,12 +114,10 @@ class CheckedCluster:
         """Let `judge` skip the trace so far, which the caller has checked or does not care about."""
         self.recording.mark()
 
-    def find_problem(self, *, is_final: bool = False) -> Problem | None:
-        """Return why the cluster has not converged. Only the final check has all rules, since some take minutes to hold."""
-        rules: Sequence[str] = AWAITED
-        if is_final:
-            has_cloud = CLOUD_MANAGER not in self.cluster.options.without
-            rules = [id_ for id_ in load_all_rules() if has_cloud or id_ not in OF_CLOUD_MANAGER]
+    def find_problem(self) -> Problem | None:
+        """Return why the cluster has not converged."""
+        has_cloud = CLOUD_MANAGER not in self.cluster.options.without
+        rules = [id_ for id_ in load_all_rules() if has_cloud or id_ not in OF_CLOUD_MANAGER]
         return next(find_convergence_problems(self.safety, self.cluster, rules), None)
 
     def judge(self, limits: Limits) -> Account:
@@ -158,7 +155,7 @@ class CheckedCluster:
             names = [about.name.rpartition("/")[2] for about in found.objects if isinstance(about, ObjectName)]
             time_s = (blame.get_event(lines, line).time_ms or 0) / 1000
             return self._leaders.excuse_logged(found, OF_CONTROLLERS[found.property], names, time_s)
-        version = tuple(map(int, self.cluster.options.release.api.value.split(".")))
+        version = tuple(map(int, self.cluster.options.release.split(".")))
         return apply_excuses(found, (UNFENCED, STALE_RELEASE), version, lines)
 
     def _excuse_write(self, finding: AnyFinding, write: Write) -> bool:
@@ -207,8 +204,6 @@ class CheckedCluster:
             self._watches.open(server, exchange)
         else:
             self._responses.take_response(server, exchange, response)
-        if self.recording.has_ended:
-            return
         for broken in self.safety.violations.values():
             if broken.request is call.request:
                 broken.line = self.recording.line

@@ -37,18 +37,13 @@ from kubeproof.impl.control_plane.cluster import Cluster
 CONVERGENCE = "convergence"
 ALL = b"\0"
 OBJECTS = f"{PREFIX}/".encode()
-AWAITED = (
-    *("replicas_are_reached", "rollouts_complete", "ordinals_are_complete", "garbage_is_collected"),
-    *("endpoints_are_ready_pods", "services_have_their_balancer", "quotas_show_the_usage"),
-)
-"""The rules that must hold before a Run ends. Others may take longer, so that a new rule changes no Run."""
 PROPAGATION_S = 0.2
 """The time in which a write reaches all members and watch caches, if there is no fault."""
 Problem = Finding[str, object]
 """Its objects are names."""
 
 
-def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[Problem]:
+def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container[str]) -> Iterator[Problem]:
     """Yield a finding for each way in which the cluster has not converged."""
     safety.catch_up()
     objects = safety.history.objects
@@ -58,17 +53,15 @@ def find_convergence_problems(safety: Safety, cluster: Cluster, rules: Container
     for rule in safety.checker.rules:
         if CONVERGED in rule.kinds and rule.id in rules:
             for mismatch in list_mismatches(rule.holds(None, safety.history)):
-                if not (rule.id == "quotas_show_the_usage" and _awaits_resync(mismatch.about, safety, rules)):
+                if not (rule.id == "quotas_show_the_usage" and _awaits_resync(mismatch.about, safety)):
                     yield _report(f"{describe(mismatch)} ({rule.id})", *list_names(mismatch))
     yield from _check_stores(cluster)
-    if rules is not AWAITED:
-        yield from _check_progress(cluster, safety.find_revision(PROPAGATION_S))
+    yield from _check_progress(cluster, safety.find_revision(PROPAGATION_S))
 
 
-def _awaits_resync(quota: Object | None, safety: Safety, rules: Container[str]) -> bool:
+def _awaits_resync(quota: Object | None, safety: Safety) -> bool:
     """A creation without a response stays counted until the quota's next resync, which comes after the run."""
-    # The end of a stored Run depends on AWAITED, so only the check after it asks for the namespace.
-    scope = "" if rules is AWAITED else f"/namespaces/{at(quota, 'metadata', 'namespace')}/"
+    scope = f"/namespaces/{at(quota, 'metadata', 'namespace')}/"
     return any(request.method == "POST" and scope in request.path for request in safety.unknown)
 
 

@@ -100,7 +100,7 @@ class LiveCluster:
         if live.coordinates_elections is True:
             options = options._replace(flags=Flags(coordinator=Coordinator()))
         access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
-        self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed, release=plan.release), self._recording)
+        self._cluster = Cluster(self.world, plan.configure(options._replace(access=access, hashed=hashed)), self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._report_fault).start)
 

@@ -9,14 +9,16 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.former_mix import is_of_mix
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
 from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.bugs import NAMES
+from kubeproof.impl.control_plane.cluster import Options
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.sim.world import SEED_MAX
 
 TOPOLOGIES = "stacked", "external"
@@ -35,13 +37,15 @@ class Plan(NamedTuple):
     bugs: tuple[str, ...] = ()
     workload: tuple[str, ...] = ()
     release: Release = DEFAULT_RELEASE
+    fenced: bool = False
+
+    def configure(self, options: Options) -> Options:
+        """Return the options of a cluster with the plan's release. Fencing is right only with short timeouts."""
+        return options._replace(release=self.release, is_fenced=self.fenced, has_short_timeouts=self.fenced)
 
     def to_options(self) -> dict[str, Any]:
         """Return the plan as the options of a trace's header."""
-        options = {"simulation": "cluster", **self._asdict()}
-        if self.release is MIXED:
-            del options["release"]  # Stored Runs without the key must replay byte for byte.
-        return options
+        return {"simulation": "cluster", **self._asdict()}
 
 
 def make_cluster_plan(
@@ -53,6 +57,7 @@ def make_cluster_plan(
     bugs: Collection[str] = (),
     workload: Collection[str] = (),
     release: GivenRelease = None,
+    fenced: bool | None = None,
 ) -> Plan:
     """Check the parameters. Raises InvalidInput."""
     for name, value, least, most in (
@@ -67,13 +72,15 @@ def make_cluster_plan(
     for where, given, known in (("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, explain_unknown_value(unknown[0], known))
-    # Bugs are injected into the fenced mix, since many of them cause only what a former leader can cause anyway.
-    if release is None and bugs:
-        release = MIXED
+    if fenced is None:
+        # Many bugs cause only what a former leader can cause anyway. But a release that is named runs as it was released.
+        fenced = bool(bugs) and release is None
     model = choose_release(release).model
-    return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})), model)
+    return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})), model, fenced)
 
 
 def read_cluster_plan(options: Mapping[str, Any]) -> Plan:
-    """Return the plan in the header of a trace, which is of the mix unless it names a release. Raises InvalidInput."""
-    return make_cluster_plan(**read_plan(Plan, {"release": MIXED, **options})._asdict())
+    """Return the plan in the header of a trace. Raises InvalidInput."""
+    if is_of_mix(options):
+        options = {**options, "release": DEFAULT_RELEASE, "fenced": True}
+    return make_cluster_plan(**read_plan(Plan, options)._asdict())

@@ -34,8 +34,6 @@ class Recording:
     def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
         """Without `is_judged`, the trace is not kept in memory, since that of `kubeproof serve` can be long."""
         self.requests = 0
-        self.has_ended = False
-        """Whether the Run is complete. The cluster may keep running until its periodic controllers have converged, too."""
         self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
         self.judge_answer: Callable[[str, Call, Response], object] = lambda *_: None
         self.line = 0
@@ -80,11 +78,10 @@ class Recording:
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
         """Write the audit event of a request. It has the true times, since faults skew clocks by more than checkers allow."""
-        if not self.has_ended:
-            self.requests += 1
-            now = self._begin_s + self._world.now_ms / 1000
-            if not call.request.query.get("watch"):
-                self._write("audit", server, make_audit_event(self.requests, call, response, now - (ended - begun), now))
+        self.requests += 1
+        now = self._begin_s + self._world.now_ms / 1000
+        if not call.request.query.get("watch"):
+            self._write("audit", server, make_audit_event(self.requests, call, response, now - (ended - begun), now))
         self.judge_answer(server, call, response)
 
     def watch(self, component: Component) -> None:
@@ -100,5 +97,4 @@ class Recording:
         self.note("fault", "environment", {"name": name, "where": where, "seconds": seconds})
 
     def _write(self, action: str, actor: str, args: dict[str, Any] | None) -> None:
-        if not self.has_ended:
-            self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))
+        self._writer.write(Event(action=action, actor=actor, time_ms=self._world.now_ms, args=args))

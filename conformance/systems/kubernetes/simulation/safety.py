@@ -54,7 +54,7 @@ class Safety:
     def __init__(self, cluster: Cluster) -> None:
         schedulers = tuple(profile.scheduler_name for profile in cluster.options.flags.scheduler.profiles)
         flags = Flags(cluster.options.times.silence_s, POD_ADDRESSES, schedulers)
-        self._timeout_s = get_request_timeout(cluster.options.release)
+        self._timeout_s = get_request_timeout(cluster.connections)
         self._slack_s = self._timeout_s - TIMEOUT_S
         """How much later a write may arrive because no leader is fenced."""
         self.history = History(cluster.options.begin_s, Cloud(), flags=flags, skew_s=self._timeout_s)

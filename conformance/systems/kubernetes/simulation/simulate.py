@@ -43,7 +43,6 @@ from kubeproof.impl.control_plane.people import People
 from kubeproof.impl.control_plane.program import Component
 from kubeproof.impl.control_plane.users import Users
 from kubeproof.impl.control_plane.workloads import WORKLOADS
-from kubeproof.impl.release import Behaviour
 from kubeproof.impl.sim.world import World
 
 START_S = 5
@@ -74,12 +73,13 @@ def simulate(
     bug: Collection[str] = (),
     workload: Collection[str] = (),
     release: GivenRelease = None,
+    fenced: bool | None = None,
     out: str | None = None,
     limits: Limits | None = None,
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
-    plan = make_cluster_plan(masters, nodes, seed, faults, topology, bug, workload, release=release)
-    parameters = SimulationDetails(**plan._asdict() | {"release": plan.release.label})
+    plan = make_cluster_plan(masters, nodes, seed, faults, topology, bug, workload, release, fenced)
+    parameters = SimulationDetails(**plan._asdict())
     return choose_release(release).mark(run_simulation("cluster", parameters, partial(run_into, plan), out, limits))
 
 
@@ -118,9 +118,9 @@ class _Simulation:
         bugs = switched_on(plan.bugs)
         nodes = plan.nodes + sum(workload.spare_nodes for workload in workloads.values())
         times = SHORT
-        if plan.release.has(Behaviour.DEFAULT_TIMEOUTS):  # A node's grace period must outlast a dead connection.
+        if not plan.fenced:  # A node's grace period must outlast a dead connection.
             times = SHORT._replace(silence_s=LONG.silence_s, lease_s=LONG.lease_s)
-        options = Options(plan.masters, nodes, is_external, bugs, times=times, flags=flags, release=plan.release)
+        options = plan.configure(Options(plan.masters, nodes, is_external, bugs, times=times, flags=flags))
         self._checks = CheckedCluster(self._world, options, plan.to_options(), file)
         self._checks.stop = _raise
         self._checks.answered = self._note_response
@@ -233,11 +233,8 @@ class _Simulation:
             self._run_for(STEP_S)
             problem = self._checks.find_problem()
             stable_s = 0 if problem else stable_s + STEP_S
-            self._recording.has_ended |= stable_s > STABLE_S
-            if self._recording.has_ended:
-                problem = self._checks.find_problem(is_final=True)
-                if problem is None:
-                    return None
+            if stable_s > STABLE_S:
+                return None
         problem = problem or Finding(CONVERGENCE, f"the cluster has been stable for only {stable_s} s")
         return problem._replace(message=f"{CONVERGED_WITHIN_S} s after the last fault {problem.message}")
 

@@ -364,7 +364,7 @@ class Branch:
         for replica_set in self.checked.safety.history.objects.all("replicasets"):
             if has(replica_set, "ReplicaFailure"):
                 return f"the ReplicaSet {name(replica_set)} still reports a failure"
-        problem = self.checked.find_problem(is_final=True)
+        problem = self.checked.find_problem()
         return problem.message if problem else ""
 
     def _explain_requests(self) -> str:

@@ -22,7 +22,6 @@ from kubeproof.impl.controllers import DEFAULT as CONTROLLERS
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
 from kubeproof.impl.node.images import WORK_S, Behaviour
-from kubeproof.impl.release import Behaviour as ReleaseBehaviour
 from kubeproof.impl.sim.world import World
 
 ELECTED = (CONTROLLER_MANAGER, SCHEDULER)
@@ -41,8 +40,7 @@ def build_cluster(plan: Plan) -> CheckedCluster:
         plan.nodes,
         has_external_etcd=plan.topology == "external",
         without=(CLOUD_MANAGER,),
-        # The mix fences its leaders, which is right only with its own timers.
-        flags=Flags() if plan.release.has(ReleaseBehaviour.LEADERS_FENCED) else FLAGS,
+        flags=FLAGS,
         applies_apart=plan.apply_ms > 0,
         release=plan.release,
     )
@@ -52,14 +50,13 @@ def build_cluster(plan: Plan) -> CheckedCluster:
     for member in checked.cluster.etcd:
         member.sync_ms = SYNC_MS
         member.apply_ms = plan.apply_ms
-        member.awaits_readiness = True
     if plan.given:
         _adapt_cluster(checked.cluster, plan.given)
     return checked
 
 
 def get_balancer(cluster: Cluster) -> Balancer:
-    """Return the endpoint of a user's cluster, which is of a real release."""
+    """Return the endpoint of a user's cluster."""
     assert isinstance(cluster.address, Balancer)
     return cluster.address
 

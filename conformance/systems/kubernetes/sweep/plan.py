@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS, STORY
 from kubeproof.conformance.systems.kubernetes.sweep.given import Given
 from kubeproof.conformance.systems.kubernetes.sweep.moments import ALL, MOMENTS
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 NODES_MIN = 2
 """Rival schedulers need a choice, and a rollout needs room for its new pod."""
@@ -67,8 +67,6 @@ def make_plan(
     faults = tuple(kind for kind in KINDS if kind in named or ALL_FAULTS in named)
     if not given:
         return Plan(masters, nodes, seed, apply_ms, workload, faults, topology, moments, release, None, invariants)
-    if release is MIXED:
-        raise InvalidInput("release", None, "expected a real release for a sweep of files, got the mix")
     try:
         own = msgspec.convert(given, Given)
     except msgspec.ValidationError as error:

@@ -53,3 +53,13 @@ def test_a_seed_gives_the_same_supported_steps():
     assert first == second
     assert len(first) == 8
     assert "patch" not in {step.verb for step in first}
+
+
+@pytest.mark.long
+def test_generated_plans_lose_nodes_and_use_runtime_classes():
+    families = [family for family in list_families().values() if "lose-node" in family.moves]
+    cases = [draw_case(empty, DEFAULT_RELEASE, lambda _: True) for empty in choose_plans(families, 4 * len(families), seed=1)]
+    losing = [case for case in cases if "lose-node" in {step.verb for step in case.plan.steps}]
+    assert losing
+    assert all(case.may_lose_nodes for case in losing)
+    assert "RuntimeClass" in {step.value.get("kind") for case in cases for step in case.steps}

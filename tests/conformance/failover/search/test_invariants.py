@@ -1,6 +1,5 @@
 """An invariant holds in the failover search only if it is true of Kubernetes, whatever the search simplifies otherwise."""
 
-import json
 from pathlib import Path
 
 import pytest
@@ -237,12 +236,3 @@ def test_each_simplification_is_declared_once():
 )
 def test_a_rollout_takes_the_next_version_of_an_image(old, new):
     assert update_template({"spec": {"containers": [{"image": old}]}})["spec"]["containers"] == [{"image": new}]
-
-
-@pytest.mark.parametrize(("states", "verdict"), [(241, "holds"), (242, "violated")])
-def test_a_count_that_was_pinned_for_the_first_revision_still_passes(states, verdict):
-    pinned = {"size": {}, "states": states, "release": "1.36"}
-    scenario = {"system": "failover", "options": {"workload": "deployment", "fault": "pause"}, "size": {"nodes": 1}}
-    Path("own.yaml").write_text(json.dumps(scenario | {"release": "1.36", "distinct": [pinned]}))
-    found = kubeproof.explore("own.yaml", jobs=1)
-    assert (found.verdict, found.distinct > 242) == (verdict, True)

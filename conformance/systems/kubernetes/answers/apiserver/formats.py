@@ -58,7 +58,7 @@ def _find_release(line: bytes) -> Release:
 def describe_version_mismatch(line: bytes, release: Release | None = None) -> str:
     """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
     recorded = str(_parse_header(line).kubernetes or "")
-    minor = f"v{(release or _find_release(line)).api}"
+    minor = f"v{release or _find_release(line)}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"

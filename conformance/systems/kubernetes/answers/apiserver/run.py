@@ -63,7 +63,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.watch import Event as Change
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks, until_calls
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import DEFAULT_RELEASE
 
 
 def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = None) -> tuple[RunReader[Event], RunChecker]:
@@ -144,7 +144,7 @@ class RunChecker(ComparingChecker):
         self._violations: dict[str, str] = {}
         """The first violation of each rule that is not yet reported, as a sentence."""
         self._monitor = Monitor(Checker(select_rules_with(BODIES)), History(skew_s=SKEW_S), self._note_mismatch)
-        self.release = options.release or MIXED
+        self.release = options.release or DEFAULT_RELEASE
         settings = Settings(
             release=self.release,
             coordinates_elections=options.coordinates_elections is True,

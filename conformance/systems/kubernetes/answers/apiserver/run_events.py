@@ -45,7 +45,7 @@ class Options(Struct, kw_only=True):
     authorization: Authorization = "AlwaysAllow"
     admin_token_sha256: str = ""
     release: Release | UnsetType = UNSET
-    """The release of Kubernetes that was served, unless it was the mix."""
+    """The release of Kubernetes that was served. Runs of the former mix lack it, and its API server was that of the default."""
     hides_values: bool | UnsetType = UNSET
     """Whether confidential values are placeholders."""
     coordinates_elections: bool | UnsetType = UNSET

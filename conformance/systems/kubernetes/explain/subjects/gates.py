@@ -17,24 +17,30 @@ _COUNTS_TERMINATING: WeakKeyDictionary[Store, dict[Release, bool]] = WeakKeyDict
 class _Gated(NamedTuple):
     """A release with one behaviour reversed. It has all that the controllers of workloads ask of a Release."""
 
-    api: Release
+    original: Release
     changed: Behaviour
 
     def has(self, behaviour: Behaviour) -> bool:
-        return self.api.has(behaviour) != (behaviour is self.changed)
+        return self.original.has(behaviour) != (behaviour is self.changed)
+
+
+def get_release(view: Cache) -> Release:
+    """Return the release of a cache, without the gate that was set."""
+    release: Release | _Gated = view.release
+    return release.original if isinstance(release, _Gated) else release
 
 
 def set_gate(view: Cache, behaviour: Behaviour, *, is_on: bool) -> None:
     """Turn a behaviour on or off for the syncs on a cache. The components of a test have known gates, which stay."""
     if view.release.has(behaviour) != is_on and not view.store.settings.is_complete:
-        view.release = cast("Release", _Gated(view.release.api, behaviour))
+        view.release = cast("Release", _Gated(get_release(view), behaviour))
 
 
 def read_terminating_gate(view: Cache) -> None:
     """Set DeploymentReplicaSetTerminatingReplicas as all statuses of a release have it. If they disagree, the default stays."""
     if view.store not in _COUNTS_TERMINATING:
         _COUNTS_TERMINATING[view.store] = _find_agreement(view.store)
-    is_on = _COUNTS_TERMINATING[view.store].get(view.release.api)
+    is_on = _COUNTS_TERMINATING[view.store].get(get_release(view))
     if is_on is not None:
         set_gate(view, Behaviour.TERMINATING_REPLICAS, is_on=is_on)
 

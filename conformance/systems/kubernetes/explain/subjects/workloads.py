@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.changes import REVISION
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
-from kubeproof.conformance.systems.kubernetes.explain.subjects.gates import read_terminating_gate, set_gate
+from kubeproof.conformance.systems.kubernetes.explain.subjects.gates import get_release, read_terminating_gate, set_gate
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import find_owner_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.partial import GENERATION, STATUS, Field
@@ -183,7 +183,7 @@ def _start_stateful_set(attempt: Attempt) -> Steps:
     set_gate(attempt.view, Behaviour.STATEFUL_SET_MAX_UNAVAILABLE, is_on=True)
     # The first patch releases of 1.34 still create a revision if the latest one differs only in its encoding.
     creates_revision = any(call.method == "POST" and call.resource == CONTROLLER_REVISIONS for call in _list_first_sync(attempt))
-    if creates_revision and attempt.view.release.api is Release.V1_34:
+    if creates_revision and get_release(attempt.view) is Release.V1_34:
         return attempt.reconcile(stateful_set(AS_RELEASED, is_semantic=False))
     return attempt.reconcile(STATEFUL_SET)
 

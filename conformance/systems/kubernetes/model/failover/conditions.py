@@ -21,7 +21,6 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import Observer
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import (
-    ENDED_PODS,
     choose_fidelity,
     explain_omission,
     explain_simplified,
@@ -54,18 +53,17 @@ UNTRACKED_CONDITIONS = frozenset(
 class Invariants:
     """The invariants of a scenario. No search can show that the `undecided` ones hold, and each has the reason."""
 
-    def __init__(self, table: Mapping[str, Any], given: Given, *, is_first_revision: bool) -> None:
+    def __init__(self, table: Mapping[str, Any], given: Given) -> None:
         """Raises InvalidInput."""
         written = read_invariants(table, "invariants", field="", taken=(*GUARANTEES, *HAZARDS), has_tables=True)
         resolved = [invariant.resolve(READABLE) for invariant in written]
-        reasons = {} if is_first_revision else {invariant.name: explain_undecidable(invariant) for invariant in resolved}
+        reasons = {invariant.name: explain_undecidable(invariant) for invariant in resolved}
         self.undecided = {name: f"{name} is not checked: {reason}" for name, reason in reasons.items() if reason}
         self._searched = {invariant.name: invariant for invariant in resolved if invariant.name not in self.undecided}
         for name, invariant in self._searched.items():
-            if not is_first_revision and (reason := explain_omission(invariant)):
+            if reason := explain_omission(invariant):
                 self.undecided[name] = f"no violation of {name} was found, but one may exist: {reason}"
-        self.fidelity = Fidelity(is_first_revision=True) if is_first_revision else choose_fidelity([*self._searched.values()])
-        self.reads_pods = any(map(ENDED_PODS.is_read_by, self._searched.values()))
+        self.fidelity = choose_fidelity([*self._searched.values()])
         self.excluded = list_excluded_reductions([*self._searched.values()])
         self._make_observer = cache(partial(Observer, given, self.fidelity))
 

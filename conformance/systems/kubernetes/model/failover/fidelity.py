@@ -16,8 +16,6 @@ EXPECTED_PODS = "poddisruptionbudgets.status.expectedPods"
 class Fidelity(NamedTuple):
     """What a search has beyond the needs of the built-in properties."""
 
-    is_first_revision: bool = False
-    """That revision forgets the status of an emptied ReplicaSet, has no `batches`, and computes statuses for invariants."""
     is_observed: bool = False
     """Whether invariants read its states. They must also see those between two writes of a sync."""
     fields: frozenset[str] = frozenset()
@@ -32,8 +30,6 @@ class Fidelity(NamedTuple):
     """Whether a StatefulSet or DaemonSet finishes a sync that invariants see in parts, before it starts the next one."""
     collects_pods: bool = False
     """Whether the garbage collector of pods runs, which fails a pod that was deleted before it had a node."""
-    has_all_ties: bool = True
-    """Before the fourth revision, a stale cache could hide some choices among equal pods."""
     has_short_statuses: bool = False
     """Whether the API server gets only those parts of the status of a ReplicaSet or a Deployment that a state keeps."""
 

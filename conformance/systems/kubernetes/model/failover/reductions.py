@@ -78,15 +78,6 @@ def depends_only_on_cache(collection: str, owner: Item) -> bool:
     return collection == "pods" and _is_scaled_to_zero(owner)
 
 
-@cache
-def drop_availability(item: Item) -> Item:
-    """Zero the status of a ReplicaSet that its Deployment has scaled to 0.
-
-    That loses states, since a former leader can scale it up again. So only the first revision of the model does it.
-    """
-    return Item.intern(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_scaled_to_zero(item) else item
-
-
 def _is_scaled_to_zero(item: Item) -> bool:
     return item.collection == "replicasets" and bool(item.owner) and not item.value["spec"]["replicas"]
 

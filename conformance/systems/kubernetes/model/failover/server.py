@@ -91,9 +91,8 @@ def _to_stored(value: Object) -> Object:
 class Api(Alone):
     """Serves requests about single objects. The entry points are `serve`, `evict` and `admit`, which are memoized."""
 
-    def __init__(self, bugs: Bugs, fidelity: Fidelity, *, has_scalings: bool, release: Release = DEFAULT_RELEASE) -> None:
+    def __init__(self, bugs: Bugs, fidelity: Fidelity, release: Release = DEFAULT_RELEASE) -> None:
         self._fidelity = fidelity
-        self._drops_availability = fidelity.is_first_revision and not has_scalings
         self._events: list[Event] = []
         super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs, settings=Settings(release=release))
         self.handle(ACCOUNT.to_request())
@@ -179,5 +178,4 @@ class Api(Alone):
     def _normalize(self, value: Object, token: str) -> Item:
         if "templateGeneration" in value.get("spec", ()):
             value = DAEMON_SET.strategy.served(value)
-        item = normalize_stored(value, token, self._fidelity)
-        return reductions.drop_availability(item) if self._drops_availability else item
+        return normalize_stored(value, token, self._fidelity)

@@ -401,7 +401,7 @@ class Steps:
     def postpone_requests(self, sync: Sync) -> Items:
         """Return all requests of a sync for later delivery."""
         requests = tuple(map(states.postpone, sync.effect.exchanges))
-        return requests if self.settings.fidelity.is_first_revision else batches.mark_batches(sync.task.kind, requests)
+        return batches.mark_batches(sync.task.kind, requests)
 
     def _list_unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
         blocked = find_blocked(state.delays, state.past.idle)

@@ -60,7 +60,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import (
     intern_value,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.server import EVICTION_PATH, Api, Served
-from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_SHAPE, EqualPods
+from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import EqualPods
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
@@ -154,7 +154,7 @@ class Syncs:
         self._node_tasks = partial(_generate_node_tasks, evicts_after_return=not is_revised)
         self._workload_tasks = partial(_generate_workload_tasks, collects_pods=fidelity.collects_pods)
         self._has_scalings = has_scalings
-        self._api = Api(bugs.apply_to(ServerBugs()), fidelity, has_scalings=has_scalings, release=bugs.release)
+        self._api = Api(bugs.apply_to(ServerBugs()), fidelity, bugs.release)
         self.release = bugs.release
         self.fixes = bugs.fixes
         self.client_bugs = bugs.apply_to(ClientBugs())
@@ -351,11 +351,8 @@ class Syncs:
         sync, _, discarded = run(reader.respond)
         if not discarded or task.kind not in OWNERS:
             return (sync,) if sync else ()
-        if self._fidelity.has_all_ties:
-            # The choice is made in the cache. One that falls on a pod which is gone already changes nothing, but others do.
-            orders = _list_other_orders(reader.pods, _select_active(reader.pods, discarded), _rank_for_deletion, equal)
-        else:
-            orders = _list_other_orders(reader.pods, _list_deleted_pods(sync.effect), BY_SHAPE) if sync else []
+        # The choice is made in the cache. One that falls on a pod which is gone already changes nothing, but others do.
+        orders = _list_other_orders(reader.pods, _select_active(reader.pods, discarded), _rank_for_deletion, equal)
         others = [run(reader.replace_pods(pods).respond).sync for pods in orders]
         return tuple(dict.fromkeys(filter(None, [sync, *others])))
 

@@ -60,7 +60,7 @@ from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import DEPLOYMENTS
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES
-from kubeproof.impl.release import DEFAULT_RELEASE, MIXED, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
@@ -219,12 +219,11 @@ def model(
     invariants: Mapping[str, Any] | None = None,
     prefers_informers: bool = False,
     plane: Mapping[str, Any] | None = None,
-    revision: int | None = None,
 ) -> Model:
     """Build the model. docs/generated/settings.md explains the settings.
 
     A workload that is `given` takes the place of a built-in one. `invariants` have the form of the configuration. `plane` is
-    a `GivenPlane`. Only a stored Run needs a `revision` other than the latest.
+    a `GivenPlane`.
     """
     from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS  # It loads all other models of Kubernetes.
 
@@ -244,8 +243,7 @@ def model(
             problem += f"; workload={workload} needs nodes={pods} here"
         raise InvalidInput("size.replicas", None, problem)
     allows_informers = not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
-    # Scenario files of the mix pin their numbers of states in the model with informers, and Runs their steps.
-    has_informers = allows_informers and (prefers_informers or release is MIXED)
+    has_informers = allows_informers and prefers_informers
     workload = workload or "replicaset"
     if given or invariants or feature_gates:
         has_informers = False
@@ -279,27 +277,22 @@ def model(
     if any(of_faults.accepts_stale_list(injected.apply_to(ClientBugs()), kind, masters) for kind in kinds):
         keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
-    checked = _read_invariants(invariants, chosen.given, is_first_revision=revision == 1) if invariants else None
-    fidelity = checked.fidelity if checked else Fidelity(is_first_revision=revision == 1)
-    if checked and revision == 2:  # That revision kept ended pods even for an invariant that sees only `readyPods`.
-        fidelity = fidelity._replace(keeps_ended_pods=checked.reads_pods, has_whole_syncs=False)
-    if revision and revision < 4:
-        fidelity = fidelity._replace(has_all_ties=False)
-    elif fidelity.keeps_ended_pods or EXPECTED_PODS in fidelity.fields:
+    checked = _read_invariants(invariants, chosen.given) if invariants else None
+    fidelity = checked.fidelity if checked else Fidelity()
+    if fidelity.keeps_ended_pods or EXPECTED_PODS in fidelity.fields:
         fidelity = fidelity._replace(keeps_ended_pods=True, collects_pods=True)
     elif chosen.awaits_failures:
         fidelity = fidelity._replace(collects_pods=True)
     has_shortcuts = chosen.allows_shortcuts and not invariants and bool(kinds) and {*kinds}.issubset(WITH_SHORTCUTS)
-    shows_leaving_pods = fidelity.keeps_ended_pods or (fidelity.is_first_revision and bool(invariants))
     # Stepping by hand has all kinds of fault and a budget of outages, and must not skip a step.
-    may_remove_pods = chosen.allows_shortcuts and not shows_leaving_pods and not outages
+    may_remove_pods = chosen.allows_shortcuts and not fidelity.keeps_ended_pods and not outages
     removes_pods = has_shortcuts or (may_remove_pods and ignores_leaving_pods(chosen.given))
     # Alone, the kind `node` has all its faults in the budget of outages.
     has_node_faults = of_faults.NODE in kinds and not is_node_fault
     if chosen.resource == DEPLOYMENTS and "deployments.status.conditions" in fidelity.fields:
         chosen = add_progress_deadline(chosen)
     reductions = frozenset[str]()
-    if chosen.given.is_reduced and symmetry and not (revision and revision < 4):
+    if chosen.given.is_reduced and symmetry:
         circumstances = larger_sizes.Circumstances(
             outages=outages + (faults if of_faults.NODE in kinds else 0),
             has_other_faults=not is_node_fault or outages > 0,
@@ -394,11 +387,11 @@ vars(model)["names_failures"] = ("fault",)
 vars(model)["may_be_zero"] = (DELAYS,)
 
 
-def _read_invariants(table: Mapping[str, Any], given: Given, *, is_first_revision: bool) -> Invariants:
+def _read_invariants(table: Mapping[str, Any], given: Given) -> Invariants:
     # CEL takes a while to import, and most searches have no invariants.
     from kubeproof.conformance.systems.kubernetes.model.failover.conditions import Invariants
 
-    return Invariants(table, given, is_first_revision=is_first_revision)
+    return Invariants(table, given)
 
 
 def _read_workload(given: Mapping[str, Any]) -> Workload:

@@ -33,7 +33,6 @@ from kubeproof.conformance.systems.kubernetes.model.operator.rules import Kinds,
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import Turns, is_leading
 from kubeproof.conformance.systems.kubernetes.model.programs import API, LATE, Program, Suspended
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.impl.release import MIXED
 
 __all__ = ["IDLE", "Change", "Operator", "Reconcile", "Request", "Rule", "operator_model"]
 
@@ -66,8 +65,7 @@ def operator_model(
     # Each of the last `lagging` replicas gets its own stale API server. The others share server 0.
     servers = [max(0, number - (replicas - lagging)) for number in range(1, replicas + 1)]
     operators = {f"replica {number}": Operator(reconcile, server_index) for number, server_index in enumerate(servers, 1)}
-    # Users pin the counts of their models, and store their Runs.
-    server = Api([ACCOUNT, *parse_changes("setup", setup)], lagging=lagging, release=MIXED)
+    server = Api([ACCOUNT, *parse_changes("setup", setup)], lagging=lagging)
     changed = parse_changes("changes", changes)
     user: dict[str, Program] = {USER: Changes(changed)} if changed else {}
     system = Turns({API: server, **operators, **user}, has_late_writes=pauses > 0)

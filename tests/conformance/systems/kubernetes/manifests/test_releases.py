@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.impl import release as tables
-from kubeproof.impl.release import MIXED, SUPPORTED, Release, parse_version
+from kubeproof.impl.release import SUPPORTED, Release, parse_version
 
 
 def make(api_version, kind, **fields):
@@ -70,7 +70,7 @@ def test_a_kind_is_rejected_before_its_release():
     ],
 )
 def test_a_feature_is_unmodelled_from_its_first_release_to_its_last(value, releases):
-    assert [release for release in (*SUPPORTED, MIXED) if any(find_unmodelled(decode(value, release)))] == releases.split()
+    assert [release for release in SUPPORTED if any(find_unmodelled(decode(value, release)))] == releases.split()
 
 
 def test_a_release_that_has_only_got_its_name_is_like_the_one_before(tmp_path):

@@ -1,14 +1,10 @@
-"""The choices among equal pods and the collection of pods, each against a model that tries more, and against the earlier one."""
+"""The choices among equal pods and the collection of pods, each against a model that tries more."""
 
-import gzip
-import json
 from itertools import permutations
 from math import inf
-from pathlib import Path
 
 import pytest
 
-import kubeproof
 from kubeproof.conformance.systems.kubernetes.model.failover import model, scopes, system
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, intern_tuple
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task, select_relevant
@@ -49,19 +45,17 @@ def count_missed_choices(settings):
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "Job"])
-@pytest.mark.parametrize(("revision", "misses"), [(3, True), (None, False)])
-def test_a_stale_cache_has_each_choice_among_equal_pods(kind, revision, misses):
+def test_a_stale_cache_has_each_choice_among_equal_pods(kind):
     given = SMALL | {"kind": kind, "activity": "creation"}
-    settings = {"given": given, "replicas": 2, "nodes": 1, "delays": 0, "fault": "none", "revision": revision}
-    assert bool(count_missed_choices(settings)) == misses
+    settings = {"given": given, "replicas": 2, "nodes": 1, "delays": 0, "fault": "none"}
+    assert count_missed_choices(settings) == 0
 
 
 WAITING = {"given": JOB["given"] | {"job": {"podReplacementPolicy": "Failed"}}, "deletions": 1, "fault": "none"}
 
 
-@pytest.mark.parametrize(("revision", "verdict"), [(3, "no_lost_pod"), (None, "holds")])
-def test_only_the_collector_lets_a_job_replace_a_pod_that_was_deleted_before_it_had_a_node(revision, verdict):
-    assert search(WAITING | {"revision": revision})["verdict"] == verdict
+def test_the_collector_lets_a_job_replace_a_pod_that_was_deleted_before_it_had_a_node():
+    assert search(WAITING)["verdict"] == "holds"
 
 
 def summarize(found):
@@ -84,28 +78,3 @@ def test_the_collector_makes_no_difference_to_a_job_that_does_not_wait_for_it(mo
     whole = search(settings)
     assert len(whole["states"]) > len(reduced["states"])
     assert summarize(whole) == summarize(reduced)
-
-
-@pytest.mark.parametrize(("states", "verdict"), [(77, "holds"), (78, "violated"), (90, "holds")])
-def test_a_count_that_was_pinned_for_the_third_revision_still_passes(tmp_path, states, verdict):
-    """The code of that revision has counted 77 states. It did not collect pods."""
-    scenario = {
-        "system": "failover",
-        "options": {"workload": "job", "fault": "none"},
-        "size": {"nodes": 1, "replicas": 1, "delays": 0, "deletions": 1},
-        "release": "1.36",
-        "invariants": {"few": {"always": 'objects("pods").size() <= 9'}},
-        "distinct": [{"size": {}, "states": states, "release": "1.36"}],
-    }
-    path = tmp_path / "own.yaml"
-    path.write_text(json.dumps(scenario))
-    found = kubeproof.explore(path, jobs=1)
-    assert (found.verdict, found.distinct) == (verdict, 90)
-
-
-@pytest.mark.parametrize(("revision", "verdict"), [(3, "holds"), (4, "invalid")])
-def test_a_run_that_the_third_revision_has_stored_replays_only_in_that(tmp_path, revision, verdict):
-    stored = gzip.decompress(Path(__file__).with_name("third_revision.ndjson.gz").read_bytes()).decode()
-    path = tmp_path / "run.ndjson"
-    path.write_text(stored.replace('"revision":3', f'"revision":{revision}', 1))
-    assert kubeproof.replay(path).verdict == verdict

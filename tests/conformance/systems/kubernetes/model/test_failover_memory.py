@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.conformance.systems.kubernetes.model.failover import model
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, USER
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.scheduler.scheduler import Scheduler
@@ -64,7 +64,7 @@ def walk(server, random, budgets):
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "Deployment", "DaemonSet", "Job"])
-@pytest.mark.parametrize(("release", "deletions", "pods"), [(OLD, 0, 2), (OLD, 1, 3), (OLD, 4, 6), (NEW, 1, 2), (MIXED, 1, 2)])
+@pytest.mark.parametrize(("release", "deletions", "pods"), [(OLD, 0, 2), (OLD, 1, 3), (OLD, 4, 6), (NEW, 1, 2)])
 def test_each_deletion_adds_a_pod_while_expectations_are_numbers(kind, release, deletions, pods):
     """A ReplicaSet of Kubernetes 1.34.3 had the same numbers."""
     cluster = build(kind, release, deletions=deletions)

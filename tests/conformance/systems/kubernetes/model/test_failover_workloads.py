@@ -252,10 +252,10 @@ def test_the_compiled_search_visits_the_same_states() -> None:
     assert (found.statistics, found.witnessed) == (compiled.statistics, compiled.witnessed)
 
 
-def test_only_the_mix_without_a_workload_has_the_model_with_informers(tmp_path: Path) -> None:
+def test_only_a_setting_selects_the_model_with_informers(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text("system: failover\nexpected: holds\n")
     assert load(str(tmp_path / "own.yaml")).model().is_whole
-    assert not load(str(tmp_path / "own.yaml"), ["release=mixed"]).model().is_whole
+    assert not load(str(tmp_path / "own.yaml"), ["prefers_informers=true"]).model().is_whole
     assert not load("failover", ["every_order=true"]).model().is_whole
     assert load("failover", ["masters=2", "fault=partition", "lag=1", "scalings=1", "symmetry=false"]).model().is_whole
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, S
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY
 from kubeproof.impl.client.requests import NODES, SERVICES
 from kubeproof.impl.cloud import calls, services
-from kubeproof.impl.release import MIXED, Release
+from kubeproof.impl.release import Release
 
 CREATE = create(SERVICES, "web", spec={"type": "LoadBalancer", "ports": [{"port": 80}]})
 STEPS = {
@@ -75,10 +75,6 @@ def test_one_fault_does_the_harm_that_the_findings_list(plan, kind, harms):
 def test_a_slow_deletion_loses_the_finalizer_only_with_a_stale_cache():
     assert find_harms("NodePort LoadBalancer", SLOW_CALL) == set()
     assert ("EnsureLoadBalancerDeleted", "finalizer") in find_harms("NodePort LoadBalancer", SLOW_CALL, DELAY)
-
-
-def test_one_worker_misses_no_backend():
-    assert find_harms("join", SLOW_CALL, release=MIXED) == set()
 
 
 def test_a_slow_call_outlives_a_crash():

@@ -64,7 +64,7 @@ def test_only_such_a_lag_finds_a_job_that_does_not_await_the_removal_of_a_finali
 
 
 def test_it_finds_a_job_that_does_not_await_the_removal_of_a_pod() -> None:
-    with plant("client/workers.py", "if _removes_pod(request, response) and", "if False and"):
+    with plant("client/workers.py", "if _removes_pod(request, response):", "if False:"):
         assert "jobs_count_each_pod_once" in find_violated("counted-pods", LAG)
 
 

@@ -67,7 +67,7 @@ def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     released = explore(f"scripted-{script}", ["release=1.34"], Limits())  # Later releases have some of the fixes.
     hazards = {rule.id for rule in SCRIPTS[script]().hazards}
-    assert {each["id"] for each in released.details["observable"] if each["steps"]} - BROKEN_BY_ERRORS.keys() == hazards
+    assert {each["id"] for each in released.details["observable"] if each["steps"]} - {*BROKEN_BY_ERRORS} == hazards
     assert hazards.isdisjoint(released.details["properties"])
     if SCRIPTS[script]().fixed:
         scenario = load(f"scripted-{script}", ["fixed=true", "release=1.34"])

@@ -8,7 +8,7 @@ from kubeproof.conformance.scenarios.explore import explore
 
 @pytest.mark.parametrize(
     ("settings", "is_lost"),
-    [(["release=1.34"], True), (["release=1.37"], True), (["release=mixed"], False), (["races=false", "delays=true"], False)],
+    [(["release=1.34"], True), (["release=1.37"], True), (["races=false", "delays=true"], False)],
     ids=str,
 )
 def test_the_hazard_needs_a_shared_list_and_a_race(settings, is_lost, tmp_path, monkeypatch):

@@ -21,7 +21,7 @@ def run(row: BugReproduction, *, has_bug: bool = True) -> Outcome:
     faults, workload = ([name for name in names.split(",") if name] for names in (row.faults, row.workload))
     bugs = [row.bug] if has_bug else []
     return run_into(
-        make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload, release="mixed"), Limits(), None
+        make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload, fenced=True), Limits(), None
     )
 
 

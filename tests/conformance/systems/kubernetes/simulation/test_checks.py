@@ -46,10 +46,10 @@ def run(workload, fault):
     def settle():
         for _ in range(40):
             world.run(world.now_ms + 250)
-            if work.is_done and not checked.find_problem(is_final=True):
+            if work.is_done and not checked.find_problem():
                 return []
         assert work.is_done
-        return [checked.find_problem(is_final=True)]
+        return [checked.find_problem()]
 
     assert settle() == []
     checked.mark()

@@ -20,6 +20,11 @@ from kubeproof.impl.store.records import KeyValue
 
 READY = {"conditions": [{"type": "Ready", "status": "True"}]}
 IMAGE = {"containers": [{"image": "app:1"}]}
+RULES = (
+    *("replicas_are_reached", "rollouts_complete", "ordinals_are_complete", "garbage_is_collected"),
+    *("endpoints_are_ready_pods", "services_have_their_balancer", "quotas_show_the_usage"),
+)
+"""The rules for which the objects of these tests are complete."""
 Object = dict[str, Any]
 
 
@@ -105,6 +110,7 @@ class Rest:
                 history.add(Write("", f"{kind.lower()}s", None, value | {"kind": kind}))
         safety: Any = SimpleNamespace(history=history, checker=Checker(select_rules_with(CLOUD)), unknown=self.unknown)
         safety.catch_up = lambda: None
+        safety.find_revision = lambda _age_s: 0
         members = [
             SimpleNamespace(name=f"etcd-{number}", member=self._member(each)) for number, each in enumerate(self.contents, 1)
         ]
@@ -117,7 +123,7 @@ class Rest:
             etcd=members,
             servers=[self._server()],
         )
-        return [problem.message for problem in find_convergence_problems(safety, cluster)]
+        return [problem.message for problem in find_convergence_problems(safety, cluster, RULES)]
 
 
 def test_nothing_is_wrong_at_rest() -> None:

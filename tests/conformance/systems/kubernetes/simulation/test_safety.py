@@ -35,7 +35,7 @@ def test_simulate_and_check_find_a_bug_by_the_same_rule(bug, tmp_path):
 def test_check_accepts_a_correct_cluster_under_faults(seed, workload, tmp_path):
     """The agents have a second scheduler profile. With seed 25, an owner is deleted while a restore has broken its watch."""
     out = str(tmp_path / "run.ndjson")
-    assert simulate("cluster", seed=seed, faults=["all"], workload=workload, release="mixed", out=out).verdict is Verdict.HOLDS
+    assert simulate("cluster", seed=seed, faults=["all"], workload=workload, fenced=True, out=out).verdict is Verdict.HOLDS
     assert kubeproof.check(out).verdict is Verdict.HOLDS
 
 

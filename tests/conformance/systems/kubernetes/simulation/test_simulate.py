@@ -22,7 +22,7 @@ OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", 
 
 
 def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
-    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, release="mixed"), Limits(), None)
+    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, fenced=True), Limits(), None)
 
 
 @pytest.mark.parametrize(("seed", "topology"), [pytest.param(16, "stacked", marks=pytest.mark.slow), (101, "external")])
@@ -36,7 +36,7 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     assert outcome.details["not_judged"]["updates_kept"] == "this run had no --workload scripts"
 
 
-def test_a_rule_that_is_not_awaited_must_hold_after_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_run_ends_only_when_all_rules_hold(monkeypatch: pytest.MonkeyPatch) -> None:
     correct = run(15)
     monkeypatch.setattr(CreateRoute, "change", lambda _, resources: resources)
     wrong = run(15)
@@ -54,9 +54,7 @@ def test_many_clusters_are_safe_and_come_to_rest(first: int) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 51))
 def test_clusters_come_to_rest_with_all_workloads(seed: int) -> None:
-    outcome = run_into(
-        make_cluster_plan(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS, release="mixed"), Limits(), None
-    )
+    outcome = run_into(make_cluster_plan(nodes=8, seed=seed, faults=OWN_FAULTS, workload=WORKLOADS, fenced=True), Limits(), None)
     assert outcome.verdict is Verdict.HOLDS, outcome
 
 
@@ -105,14 +103,14 @@ def test_a_paused_leader_of_a_real_release_writes_without_its_lease() -> None:
 
 
 def test_a_stale_release_is_a_hazard_and_the_checks_change_no_run(tmp_path: Path) -> None:
-    """Users pin seeds. The digest is that of the events which this seed had before responses were checked."""
+    """The digest reveals an unintended change of the events. After an intended one, pin it anew."""
     out = tmp_path / "run.ndjson"
     result = simulate("cluster", nodes=2, seed=20, faults=["pause"], out=str(out))
     assert result.verdict is Verdict.HOLDS
     assert "has released the Lease of its successor, a known bug of client-go: line 530: kube-scheduler-2" in result.message
     assert result.details["not_judged"]["release_only_own"].startswith("not kept")
     assert {"end_to_end", "linearizable", "watch_reliable", "write_applied_once"} <= result.details["properties"].keys()
-    assert sha256(out.read_bytes().partition(b"\n")[2]).hexdigest()[:16] == "7d801a1a681cf061"
+    assert sha256(out.read_bytes().partition(b"\n")[2]).hexdigest()[:16] == "5ca16ab4586a1eb3"
 
 
 @pytest.mark.parametrize("fault", sample(["crash", "pause", "partition", "machine_crash"], quick=["crash"]))
@@ -120,3 +118,26 @@ def test_rivals_race_without_a_violation(fault: str) -> None:
     outcome = run_into(make_cluster_plan(nodes=2, faults=[fault], workload=["rivals"]), Limits(), None, faults_s=20)
     assert outcome.verdict is Verdict.HOLDS, outcome
     assert {"bind_once", "rejected_write_has_no_effect", "rejection_is_justified"} <= outcome.details["properties"].keys()
+
+
+@pytest.mark.parametrize(
+    ("given", "is_fenced"),
+    [
+        ({}, False),
+        ({"fenced": True, "release": "1.34"}, True),
+        ({"bugs": ["renewals_not_observed"]}, True),
+        ({"bugs": ["renewals_not_observed"], "fenced": False}, False),
+        ({"bugs": ["renewals_not_observed"], "release": "1.36"}, False),
+    ],
+)
+def test_only_a_bug_without_a_release_implies_fencing(given: dict[str, object], is_fenced: bool) -> None:
+    plan = make_cluster_plan(**given)  # type: ignore[arg-type]
+    assert plan.fenced is is_fenced
+    assert read_cluster_plan(plan.to_options()) == plan
+
+
+@pytest.mark.long
+def test_a_fenced_leader_may_renew_its_lease_while_it_waits_for_its_last_response() -> None:
+    plan = make_cluster_plan(nodes=8, seed=2, faults=["restart", "slow_disk"], workload=["legacy"], fenced=True)
+    outcome = run_into(plan, Limits(), None)
+    assert outcome.verdict is Verdict.HOLDS, outcome
