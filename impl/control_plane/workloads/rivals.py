@@ -12,7 +12,7 @@ from itertools import count
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.informer import NEWEST_STATE
 from kubeproof.impl.client.process import named
-from kubeproof.impl.client.requests import PODS, Object, create, delete_by_name, get, replace
+from kubeproof.impl.client.requests import NODES, PODS, Object, create, delete_by_name, get, replace
 from kubeproof.impl.control_plane.cluster import Cluster
 from kubeproof.impl.control_plane.manifests import pod_spec
 from kubeproof.impl.control_plane.people import OK_CODES
@@ -132,7 +132,10 @@ def compete(cluster: Cluster, stream: Stream) -> None:
 
     def live(name: str, server: int) -> Script:
         path = PODS.path("default", name)
-        clients.bind_pods(server + 1, name, cluster.nodes[0].name, partial(clients.read_everywhere, path))
+        node = cluster.nodes[0].name
+        # Nothing validates a binding, and the node may not have registered yet, or have been deleted by another workload.
+        if (yield get(NODES.path("", node))).code in OK_CODES:
+            clients.bind_pods(server + 1, name, node, partial(clients.read_everywhere, path))
         yield create(PODS.path("default"), make_pod(name, name))
         clients.read_everywhere(PODS.path("default"))
         clients.run("second-writer", server + 2, annotate(path, "second"))
