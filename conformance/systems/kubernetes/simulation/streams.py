@@ -29,6 +29,10 @@ class Streams:
         self._watches: dict[Hashable, int] = {}
         """The watches that have begun, by connection, server and number of the request."""
         self._initial: dict[Hashable, list[Event]] = {}
+        self._streams: dict[Hashable, str] = {}
+        """The name of the stream of each watch."""
+        self._servers: dict[str, list[str]] = {}
+        """For each resource, the servers from which its informer has received events, one after the other."""
 
     def take(self, request: Any, message: Events) -> None:
         """Take the next events of a watch."""
@@ -39,7 +43,9 @@ class Streams:
             return  # Such a watch begins with the present objects, and nothing marks their end.
         component = self._component
         key = component.connection, message.sender, message.number
-        base = {"stream": f"{message.sender}/{resource}/{component.name}", "t": micro_timestamp(component.machine.wall)}
+        if key not in self._streams:
+            self._streams[key] = self._choose_stream(message.sender, resource)
+        base = {"stream": self._streams[key], "t": micro_timestamp(component.machine.wall)}
         if key not in self._watches and "sendInitialEvents" not in request.query:
             self._start_watch(key, base, request.query["resourceVersion"])
         for event in message.events:
@@ -54,6 +60,19 @@ class Streams:
                 self._start_watch(key, base, version)
             else:
                 self._initial.setdefault(key, []).append(event)
+
+    def _choose_stream(self, server: str, resource: str) -> str:
+        """Return the name of the stream that a new watch belongs to.
+
+        A stream has all changes since its start. An informer that returns to a server has received some of them from another
+        one, so it starts a new stream.
+        """
+        servers = self._servers.setdefault(resource, [])
+        if servers[-1:] != [server]:
+            servers.append(server)
+        name = f"{server}/{resource}/{self._component.name}"
+        visit = servers.count(server)
+        return name if visit == 1 else f"{name}/{visit}"
 
     def _start_watch(self, key: Hashable, base: dict[str, Any], version: str) -> None:
         self._watches[key] = len(self._watches) + 1
