@@ -88,6 +88,11 @@ class Candidate:
         """Whether the Lease was its own when it last looked."""
         return self._elector.is_leader(self._state)
 
+    @property
+    def renews(self) -> bool:
+        """Whether it leads, and has not begun to give that up."""
+        return self.leads and self._state.phase is not Phase.RELEASE
+
     def may_write(self, now: float) -> bool:
         """Whether the Lease was renewed so lately that nobody else can have taken it, though this program has stood still."""
         bugs = self._elector.options.bugs

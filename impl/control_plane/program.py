@@ -204,7 +204,7 @@ class Elected(Component):
         self.versions = (connections.release.git_version.removeprefix("v"), f"{connections.release}.0")
         """The binary and the emulation version in its LeaseCandidate, if its election is coordinated."""
         self.released: Callable[[bool], object] = lambda _: None
-        """Called when a holder has to stop, with whether it requests the release of its Lease."""
+        """Called when a leader has to stop, with whether it requests the release of its Lease."""
         self.exited: Callable[[], object] = partial(machine.world.after, int(RESTART_S * 1000), self.start)
         """Called when it has ended itself, to start it again."""
         self._timer = 0
@@ -231,8 +231,10 @@ class Elected(Component):
             if self._is_fenced and self.work.is_busy:
                 self.after(REACTION_S, self._stop)
                 return
-        is_holder, calls = self.candidate.is_holder, self.candidate.stop(self.machine.now, self.machine.wall)
-        if is_holder and self._options.release_on_cancel:
+        # client-go releases once, when it ends its renewals. A second signal, or one after the loss of the Lease, does nothing.
+        is_leader = self.candidate.is_holder and self.candidate.renews
+        calls = self.candidate.stop(self.machine.now, self.machine.wall)
+        if is_leader and self._options.release_on_cancel:
             self.released(bool(calls))
         self._send(calls)
 
