@@ -45,6 +45,8 @@ class _Elector:
     ticks: int = 0
     request: Request | None = None
     """Its last request. It has abandoned all earlier ones."""
+    has_abandoned: bool = False
+    """Whether it has abandoned its last request, too, by ceasing to lead without sending another one."""
     sent_ms: int = 0
     sent_s: float = 0.0
     rate: float = 1.0
@@ -136,6 +138,7 @@ class ElectionMapping:
         self._pass_time()
         machine = elector.component.machine
         elector.request = request
+        elector.has_abandoned = False
         elector.sent_ms = machine.world.now_ms
         elector.sent_s = machine.now
         elector.rate = machine.rate
@@ -170,7 +173,7 @@ class ElectionMapping:
     def receive(self, component: Elected, request: Request, response: Response) -> None:
         """Map the response to a request of an elector. A failure tells it nothing."""
         elector = self._electors.get(component.name)
-        if self._has_stopped or elector is None or (elector.request or request) is not request:
+        if self._has_stopped or elector is None or elector.has_abandoned or (elector.request or request) is not request:
             return
         self._pass_time()
         version = int(at(response.body, "metadata", "resourceVersion") or 0)
@@ -205,6 +208,8 @@ class ElectionMapping:
         self._pass_time()
         # A fenced leader that has to stop goes on renewing until its last request has a response.
         if not (component.leads or elector.candidate.leads):
+            if self._leads(elector):
+                elector.has_abandoned = True
             self._stop(elector)
         elif component.leads and not self._leads(elector):
             what = f"{component.name} works as leader without a response that grants it Lease {self._lease}"
