@@ -27,6 +27,7 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.rules.removals import REQUESTED
+from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame
@@ -36,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.simulation.convergence import Prob
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED, Leaders
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.conformance.systems.kubernetes.simulation.renewals import Renewals
-from kubeproof.conformance.systems.kubernetes.simulation.responses import Responses
+from kubeproof.conformance.systems.kubernetes.simulation.responses import NO_EFFECT, Responses
 from kubeproof.conformance.systems.kubernetes.simulation.safety import Safety
 from kubeproof.conformance.systems.kubernetes.simulation.store_history import StoreHistory
 from kubeproof.conformance.systems.kubernetes.simulation.watches import Watches
@@ -130,7 +131,7 @@ class CheckedCluster:
         if self._are_removals_requested():  # A server that crashes logs no request, so the trace alone can leave that in doubt.
             account.gaps = [gap for gap in account.gaps if gap.properties != (REQUESTED,)]
         account.findings = [
-            *map(self._explain_logged, trace.findings),
+            *(self._explain_logged(found) for found in trace.findings if not self._is_due_to_unlogged_write(found)),
             *(broken.finding._replace(step=broken.line) for broken in self.safety.violations.values()),
             *self._hazards.values(),
         ]
@@ -144,6 +145,17 @@ class CheckedCluster:
     def _are_removals_requested(self) -> bool:
         """Whether a client's request has made each removal. A server removes Endpoints by itself, with their Service."""
         return all(write.process or write.new or write.kind == "endpoints" for write in self.writes)
+
+    def _is_due_to_unlogged_write(self, found: TraceFinding) -> bool:
+        """Whether the checker of logs blames a rejected request for a change of an object whose writes the trace lacks in part.
+
+        A server that crashes after a commit logs nothing, and the client's next attempt gets a conflict. responses.py knows
+        which request has made each write, and so decides the property for such an object.
+        """
+        if found.property != NO_EFFECT:
+            return False
+        unlogged = {name(write.value) for write in self._responses.list_unanswered_writes()}
+        return any(about.name.rpartition("/")[2] in unlogged for about in found.objects if isinstance(about, ObjectName))
 
     def _explain_logged(self, found: TraceFinding) -> AnyFinding:
         """Return a finding of the checker of logs with its line, and with the hazard that has caused it, if one has."""

@@ -87,6 +87,10 @@ class Responses:
         """Return what is known of a request, or None for one that an API server has made itself."""
         return self._exchanges.get(id(request))
 
+    def list_unanswered_writes(self) -> list[Write]:
+        """Return the committed writes whose requests no server has responded to, so that no audit log has them."""
+        return [write for exchange in self._exchanges.values() if not exchange.code for write, _ in exchange.changes]
+
     def take_write(self, write: Write, requests: Sequence[Request]) -> None:
         """Check a committed write, which one of these requests has made."""
         makers = [each for each in map(self.get_exchange, requests) if each and each.scope.kind == write.kind]
