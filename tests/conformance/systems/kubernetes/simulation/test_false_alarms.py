@@ -92,7 +92,7 @@ def test_a_server_crashes_before_it_logs_a_write_and_the_next_attempt_gets_a_con
     cluster = checked.cluster
     server = cluster.servers[cluster.servers[0].name == find_leader(cluster).connection.server]
     create_pod(checked, "pod")
-    run_for(checked, 3000)
+    run_for(checked, 7000)  # Within the skew of clocks, the binding would explain the change.
     writes = []
 
     def crash_after_commit(sender, receiver, message):
