@@ -318,7 +318,8 @@ class Behaviour(Enum):
     )
     POD_LIST_SHARED = Row(
         Release.V1_32,
-        "One LIST of pods decides about all queued PVCs of a namespace, also about one that is deleted after that LIST.",
+        "One LIST of pods decides about all queued PVCs of a namespace, also about one that is deleted after that LIST."
+        " That is confirmed for 1.32 to 1.34, and assumed for later releases, since no fix is known.",
         "k/k#126745",
     )
     EXISTING_JOBS_ADOPTED = Row(
