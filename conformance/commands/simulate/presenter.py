@@ -59,6 +59,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
         details = self.details
         if details.bugs:
             yield f"injected bug {' and '.join(details.bugs)}"
+        if details.fenced:
+            yield "fenced leaders"
         if details.faults is not UNSET:
             names = ",".join(name_failure(SIMULATION, id_) for id_ in details.faults)
             yield f"faults {names}" if names else "no faults"
@@ -182,7 +184,8 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             return f"{step}; `kubeproof prove` finds a short run"
         step = "send this command to kubeproof's maintainers, as the simulated system should keep the property"
         if self.details.bugs:
-            step = "run the same seed without --bug, to confirm that the injected bug is the cause"
+            control = "with --fenced and without --bug" if self.details.fenced else "without --bug"
+            step = f"run the same seed {control}, to confirm that the injected bug is the cause"
         elif self.details.elections is not UNSET:
             step = f"if you have used --set, try the seed without it; otherwise {step}"
         return f"{step}; {point_to_help(self.result)}"
