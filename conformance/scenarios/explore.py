@@ -532,7 +532,7 @@ def _compare_count(account: SearchAccount, name: str, scenario: Scenario, distin
         return
     difference = f"expected {pinned} states at this size, got {distinct}"
     if _count_only_warns(name, scenario):
-        account.details.other_count = f"{difference}; the count is for another version of the reference, so pin the new one"
+        account.details.other_count = f"{difference}; if only kubeproof has changed, pin the new count"
     else:
         account.add_other_count(difference)
 
