@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.former_mix import migrate_configuration
 from kubeproof.conformance.run.outputs import has_only_by_products, is_by_product, list_below
 from kubeproof.conformance.run.releases import check_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -40,7 +41,10 @@ def read_table(folder: Path) -> Any:
     tools = _get_tool_table(_read_toml(folder / FILE))
     if own is not None and tools is not None:
         raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
-    return tools if own is None else _get_tool_table(own) or own
+    table = tools if own is None else _get_tool_table(own) or own
+    if isinstance(table, dict):
+        migrate_configuration(table)
+    return table
 
 
 def read_release(folder: Path) -> str | None:

@@ -7,10 +7,10 @@ from functools import partial
 from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.interactive.stepper import Position, Stepper
 from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.former_mix import try_stand_ins
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.stand_ins import try_stand_ins
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.own_model import OwnModel

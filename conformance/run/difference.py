@@ -27,10 +27,12 @@ class ReplayMismatch(Exception):
         self.expected = _format_value(expected)
         self.seen = _format_value(seen)
         self.problem = f"{field}: expected {self.expected}, got {self.seen}"
+        self.reason = ""
         super().__init__(f"line {line}: {self.problem}")
 
     def add_reason(self, reason: str) -> None:
         """Append why the events differ."""
+        self.reason = reason
         self.problem += f"; {reason}"
         self.args = (f"line {self.line}: {self.problem}",)
 

@@ -1,25 +1,17 @@
 """Reads the files that were stored for the *mix*, a former configuration of the reference with parts of Kubernetes 1.34 to 1.36.
 
-No cluster behaves like the mix, so real releases stand in for it. Its Runs name no release, or `mixed`.
+No cluster behaves like the mix, so real releases stand in for it. Its Runs name no release, or `mixed`. A
+configuration, a plan or a description that names it is read as if it named no release.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
-from itertools import tee
-from typing import TypeVar
+from collections.abc import Mapping
+from typing import Any
 
-from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.run import Event, Header, RunReader
-from kubeproof.conformance.run.verdict import shortened
-from kubeproof.impl.release import DEFAULT_RELEASE, Release
+from kubeproof.conformance.run.releases import GivenRelease
 
 MIX = "mixed"
-STAND_INS = (DEFAULT_RELEASE, Release.V1_34)
-"""The mix had the API server and the scheduler of the first, and the controllers of the second."""
-Outcome = TypeVar("Outcome")
-Repeat = Callable[[RunReader[Event], Release | None], Outcome]
-"""Repeats a Run in the given stand-in. That is None unless the Run is of the mix."""
 
 
 def is_of_mix(options: Mapping[str, object]) -> bool:
@@ -27,31 +19,28 @@ def is_of_mix(options: Mapping[str, object]) -> bool:
     return options.get("release") in (None, MIX)
 
 
-def try_stand_ins(
-    path: str, blocks: Iterator[bytes], repeat: Repeat[Outcome], is_of_kubernetes: Callable[[Header], bool]
-) -> Outcome:
-    """Repeat a Run. If it is of the mix, the stand-ins try that in turn, until one takes all its steps.
-
-    Otherwise it raises the ReplayMismatch of the one that got furthest, with the step and the reason.
-    """
-    copies = [*tee(blocks, len(STAND_INS) + 1)]
-    stored = RunReader[Event](path, Event, copies.pop())
-    if not (is_of_kubernetes(stored.header) and is_of_mix(stored.header.options)):
-        copies.clear()  # They would keep all of a long Run in memory.
-        return repeat(stored, None)
-    mismatches = []
-    for copy, release in zip(copies, STAND_INS, strict=True):
-        try:
-            return repeat(RunReader[Event](path, Event, copy), release)
-        except ReplayMismatch as mismatch:
-            mismatches.append(mismatch)
-    furthest = max(mismatches, key=lambda mismatch: mismatch.line)
-    furthest.add_reason(_explain(stored, furthest.line))
-    raise furthest
+def forget_mix(release: GivenRelease) -> GivenRelease:
+    """Return the release that a stored file names, or None if that is the mix."""
+    return None if release == MIX else release
 
 
-def _explain(run: RunReader[Event], line: int) -> str:
-    arguments = next((event.args for number, event in run.numbered() if number == line), None) or {}
-    step = f'its step "{shortened(str(arguments["sentence"]))}"' if "sentence" in arguments else "it from here on"
-    first, second = STAND_INS
-    return f"this Run was saved for a former mix of releases, and neither Kubernetes {first} nor {second} repeats {step}"
+def migrate_configuration(table: dict[str, Any]) -> None:
+    """Remove the mix from a configuration as TOML has it, and from its entries. Its simulated clusters stay fenced."""
+    of_conform = table["conform"].values() if isinstance(table.get("conform"), dict) else ()
+    entries = [entry for value in (*table.values(), *of_conform) for entry in _list_tables(value)]
+    for entry in _list_tables(table.get("simulate")):
+        if entry.get("release") == MIX:
+            entry.setdefault("fenced", True)
+    for entry in _list_tables(table.get("explore")):
+        settings = entry.get("set")
+        if isinstance(settings, list):
+            entry["set"] = [setting for setting in settings if setting != f"release={MIX}"]
+        elif isinstance(settings, dict):
+            entries.append(settings)
+    for entry in (table, *entries):
+        if entry.get("release") == MIX:
+            del entry["release"]
+
+
+def _list_tables(value: object) -> list[dict[str, Any]]:
+    return [item for item in value if isinstance(item, dict)] if isinstance(value, list) else []

@@ -14,6 +14,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from itertools import tee
@@ -34,13 +35,13 @@ from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolati
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.former_mix import try_stand_ins
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
 from kubeproof.conformance.run.simulation import Outcome
+from kubeproof.conformance.run.stand_ins import try_stand_ins
 from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.scenarios import recorded, reproduced
@@ -76,6 +77,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     started = time.perf_counter()
     details = ReplayDetails(events=0, line=None, steps=None, evidence=[])
     account = Account()
+    progress: dict[ReplayMismatch, ReplayDetails] = {}  # The mismatch that is reported need not be that of the last stand-in.
 
     def repeat(run: RunReader[Event], stand_in: Release | None) -> Result | None:
         nonlocal details
@@ -92,7 +94,11 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
             with nullcontext() if model is None else import_model(model) as own:
                 replayer = _choose_replayer(path, run.header, limits, node, own, stand_in)
                 account.used.update(replayer.used)
-                _compare(path, run, replayer, details)
+                try:
+                    _compare(path, run, replayer, details)
+                except ReplayMismatch as different:
+                    progress[different] = copy(details)
+                    raise
         if is_of_kubernetes(run.header):
             details.release = (stand_in or Release.parse(run.header.options["release"])).value
         account.checked.append(REPLAY)
@@ -105,7 +111,9 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
             return checked
     except ReplayMismatch as different:
         account.findings.append(Finding(REPLAY, str(different)))
+        details = progress.get(different, details)
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
+        details.reason = different.reason or UNSET
     except InvalidInput as error:
         details |= ReplayDetails(line=error.line, properties={}, not_judged={REPLAY: shortened(str(error))})
         invalid = error.make_result(path, REPLAY, details, seconds=time.perf_counter() - started)
@@ -237,6 +245,8 @@ def _choose_replayer(
             return _make_branch_replayer(header, limits, stand_in)
         if recorded.WAY in options:
             return _make_counterexample_replayer(header, limits, node, own, stand_in)
+        if stand_in:  # The mix fenced its leaders.
+            options = {**options, "release": stand_in, "fenced": True}
         name = options.get("simulation", header.system)
         if name in SIMULATIONS and (simulated := load_simulation(name).remake(options)) is not None:
             return Replayer(partial(_simulate, simulated, limits))

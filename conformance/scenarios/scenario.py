@@ -35,7 +35,7 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.failures import SEARCH, Engine, explain_unknown_failure, find_id
 from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.former_mix import MIX
+from kubeproof.conformance.run.former_mix import MIX, forget_mix
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import GivenRelease, check_release, choose_release, spell_release
@@ -648,8 +648,7 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
 
 def _replace_mix(scenario: Scenario) -> None:
     """Let the default release stand in where a file names the former mix. Its counts yield to those of real releases."""
-    if scenario.release == MIX:
-        scenario.release = None
+    scenario.release = forget_mix(scenario.release)
     of_mix = [pinned for pinned in scenario.distinct if pinned.release == MIX]
     scenario.distinct = [pinned for pinned in scenario.distinct if pinned.release != MIX]
     if not scenario.distinct:

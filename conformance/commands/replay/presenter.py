@@ -88,7 +88,8 @@ class ReplayPresenter(Presenter[ReplayDetails]):
             fix = AFTER_MISMATCH
         ids = (self.result.property,) if self.result.property else ()
         steps = self._list_sentences()
-        return Problem(Heading.DIFFERS, sentence, ids, self._locate(), (why,), all_steps=steps, fixes=make_fixes(fix))
+        reasons = (why, details.reason) if details.reason else (why,)
+        return Problem(Heading.DIFFERS, sentence, ids, self._locate(), reasons, all_steps=steps, fixes=make_fixes(fix))
 
     def _describe_recurrence(self, found: PropertyViolation) -> Problem:
         noun = "hazard" if is_hazard(self.result, found.property) else "violation"

@@ -18,6 +18,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover.inputs.records import KUBELET, SERVING
+from kubeproof.conformance.run.former_mix import forget_mix
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, EXPECTED, ReleaseChoice, choose_release, parse_release
 from kubeproof.impl.release import Older
 
@@ -63,7 +64,7 @@ class Version(NamedTuple):
 
 def parse_version(given: str | float | None, distribution: str | None = None) -> Version:
     """Read a version. Raises InvalidInput."""
-    return Version(choose_release(given), distribution or "kubeadm")
+    return Version(choose_release(forget_mix(given)), distribution or "kubeadm")
 
 
 def parse_minor(given: str | float) -> int:

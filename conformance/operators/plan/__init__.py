@@ -23,6 +23,7 @@ from kubeproof.conformance.operators.plan.fields import Field, FieldReader, desc
 from kubeproof.conformance.operators.plan.steps import StepReader, format_step
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
 from kubeproof.conformance.run.demands import Demand
+from kubeproof.conformance.run.former_mix import forget_mix
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.releases import check_release, choose_release
@@ -185,7 +186,7 @@ class _Reader(FieldReader):
 
     def read_release(self, value: Any) -> str | None:
         try:
-            return check_release(value)
+            return check_release(forget_mix(value))
         except InvalidInput as error:
             raise self.make_error(("release",), error.gist) from None
 

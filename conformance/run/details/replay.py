@@ -33,5 +33,7 @@ class ReplayDetails(EvidenceDetails):
     """Its value in the Run."""
     seen: str | UnsetType = UNSET
     """Its value in the replay."""
+    reason: str | UnsetType = UNSET
+    """Why the replay differs, if that is known."""
     release: str | UnsetType = UNSET
     """The release of Kubernetes that the reference has stood in for."""

@@ -7,7 +7,11 @@ from pathlib import Path
 import pytest
 
 import kubeproof
+from kubeproof.conformance.commands.configuration import read_project, read_release
+from kubeproof.conformance.commands.options import list_assignments
+from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.interactive.runs import open_run
+from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -19,6 +23,16 @@ from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluste
 STORED = Path(__file__).with_name("stored")
 """Counterexamples that earlier versions of kubeproof have written. Never write them anew."""
 BUG = "system: control-plane\noptions: {cluster: two-holders}\nbugs: [version_never_required]\nexpected: violated\n"
+CONFIGURATION = """
+release = "mixed"
+manifests = [{files = ["web.yaml"], release = "mixed"}]
+simulate = [{system = "cluster", release = "mixed"}]
+conform.cluster = [{kubeconfig = "config", release = "mixed"}]
+explore = [
+    {scenarios = ["failover"], set = ["release=mixed", "fault=pause"]},
+    {scenarios = ["failover"], set = {release = "mixed", fault = "pause"}},
+]
+"""
 
 
 @pytest.fixture(autouse=True)
@@ -53,6 +67,34 @@ def test_a_step_that_no_real_release_has_is_named_with_the_reason():
         "saved for a former mix of releases, and neither Kubernetes 1.36 nor 1.34 repeats its step"
         ' "all informers have observed all writes"'
     )
+
+
+def test_the_text_of_a_replay_has_the_step_and_the_reason():
+    text = kubeproof.replay(unpack("controller-unseen-pod")).text
+    assert 'neither Kubernetes 1.36 nor 1.34 repeats its step "all informers have observed all writes"' in " ".join(text.split())
+
+
+@pytest.mark.long
+def test_a_simulation_replays_in_the_second_stand_in_and_its_result_says_that_it_is_fenced():
+    options = {"system": "cluster", "nodes": 1, "masters": 1, "release": "1.34", "fenced": True, "out": "run.ndjson"}
+    assert "fenced leaders" in kubeproof.simulate(**options).text
+    first, _, events = Path("run.ndjson").read_text().partition("\n")
+    header = json.loads(first)
+    del header["options"]["release"], header["options"]["fenced"]
+    Path("run.ndjson").write_text(f"{json.dumps(header)}\n{events}")
+    result = replay("run.ndjson", Limits())
+    assert (result.verdict, result.details.release) == ("holds", "1.34")
+
+
+@pytest.mark.long
+def test_a_difference_has_the_progress_of_the_stand_in_that_got_furthest():
+    kubeproof.simulate(system="cluster", nodes=1, masters=1, fenced=True, out="run.ndjson")
+    first, *events = Path("run.ndjson").read_text().splitlines()
+    header = json.loads(first)
+    del header["options"]["release"], header["options"]["fenced"]
+    Path("run.ndjson").write_text("\n".join([json.dumps(header), *events[:100], *events[101:], ""]))
+    details = replay("run.ndjson", Limits()).details
+    assert (details.line, details.events) == (102, 100)
 
 
 def test_a_step_that_only_an_earlier_model_had_is_a_difference_and_no_invalid_input():
@@ -104,6 +146,25 @@ def test_a_users_count_of_kubernetes_only_warns(states, warns):
 def test_a_shipped_count_of_kubernetes_still_fails(monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.scenarios.scenario.Scenario.get_pinned_count", lambda _: 170)
     assert explore("failover", [], Limits()).verdict == "violated"
+
+
+def test_a_configuration_of_the_mix_names_no_release_and_keeps_its_fencing():
+    Path("kubeproof.toml").write_text(CONFIGURATION)
+    project = read_project(Path())
+    [manifests] = project.manifests
+    [simulation] = project.simulate
+    assert {entry.release for entry in (project, manifests, simulation, *project.conform.cluster, *project.explore)} == {None}
+    assert [list_assignments(entry.settings) for entry in project.explore] == [["fault=pause"]] * 2
+    assert simulation.fenced
+    assert read_release(Path()) is None
+
+
+def test_a_plan_and_a_description_of_the_mix_name_no_release():
+    Path("plan.yaml").write_text("release: mixed\nsteps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
+    assert read_plan("plan.yaml").release is None
+    machines = "machines: {one: {runs: [etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kubelet]}}"
+    Path("own.yaml").write_text(f"release: mixed\n{machines}")
+    assert read_spec(["own.yaml"], Limits()).plane.version.choice == choose_release(None)
 
 
 def test_the_mix_cannot_be_selected():
