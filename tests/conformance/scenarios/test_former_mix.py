@@ -18,7 +18,6 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay, restore_path
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan, read_cluster_plan
 
 STORED = Path(__file__).with_name("stored")
 """Counterexamples that earlier versions of kubeproof have written. Never write them anew."""
@@ -111,13 +110,6 @@ def test_a_number_of_a_step_without_an_event_is_not_dropped():
     header["options"]["way"].append(999)
     path.write_text(f"{json.dumps(header)}\n{events}")
     assert replay(str(path), Limits()).details.field.startswith("options.way[")
-
-
-def test_a_simulation_without_a_release_was_fenced():
-    options = make_cluster_plan(seed=5).to_options()
-    del options["release"], options["fenced"]
-    assert read_cluster_plan(options) == make_cluster_plan(seed=5, fenced=True)
-    assert read_cluster_plan(options | {"release": "1.34"}) == make_cluster_plan(seed=5, release="1.34")
 
 
 @pytest.mark.parametrize(

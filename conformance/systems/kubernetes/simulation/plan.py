@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.former_mix import is_of_mix
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
 from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
@@ -81,6 +80,4 @@ def make_cluster_plan(
 
 def read_cluster_plan(options: Mapping[str, Any]) -> Plan:
     """Return the plan in the header of a trace. Raises InvalidInput."""
-    if is_of_mix(options):
-        options = {**options, "release": DEFAULT_RELEASE, "fenced": True}
     return make_cluster_plan(**read_plan(Plan, options)._asdict())
