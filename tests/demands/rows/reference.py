@@ -103,6 +103,12 @@ ROWS = {
         Case(f"{SHORT} --require liveness_after_heal --liveness", 0),
         refused("simulate --spec good.py --liveness", "--liveness"),
     ),
+    "simulate --fenced": Demand(
+        Case(SMALL, 0),
+        Case(f"{SMALL} --fenced", 0, says="fenced leaders"),
+        refused(f"{SHORT} --fenced", "--fenced"),
+        is_slow=True,
+    ),
     "simulate --release": Demand(
         Case(f"{SMALL} --json", 0),
         Case(f"{SMALL} --json --release 1.34", 0, says='"release": "1.34'),

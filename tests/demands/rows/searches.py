@@ -209,7 +209,7 @@ ROWS = {
     **{
         f"scenario distinct.{key}": Demand(
             explore(OWNER + pin(f"{{size: {{}}, states: 1, {key}: 1.36}}"), 0, options="--release 1.35"),
-            explore(OWNER + pin(f"{{size: {{}}, states: 1, {key}: 1.35}}"), 1, options="--release 1.35"),
+            explore(OWNER + pin(f"{{size: {{}}, states: 1, {key}: 1.35}}"), 0, "expected 1 states", options="--release 1.35"),
             explore(REGISTER + pin(f"{{size: {{}}, states: 68, {key}: 1.35}}"), 3, key),
         )
         for key in ("release", "since")
@@ -229,7 +229,7 @@ ROWS = {
         NoDemand("Only `kubeproof bugs` reads it, from the scenarios that ship. A user's file with `bug` expects a violation."),
     ),
     **dict.fromkeys(
-        ["scenario given", "scenario plane", "scenario revision"],
+        ["scenario given", "scenario plane"],
         NoDemand("kubeproof writes it into a Run, to repeat the search of a failover."),
     ),
 }
