@@ -70,8 +70,10 @@ class Pool:
     def _create(self, machine: Machine, node: NodeMachine) -> None:
         self._count += 1
         create_instance(self._cluster, node, f"kubeproof://{node.name}/{self._count}")
-        self._cluster.world.after(BOOT_MS, self._start, machine)
+        self._cluster.world.after(BOOT_MS, self._start, machine, node)
 
-    def _start(self, machine: Machine) -> None:
+    def _start(self, machine: Machine, node: NodeMachine) -> None:
+        if find(self._cluster.cloud.state.resources.instances, node.name) is None:
+            return  # Somebody has deleted it while it was booting.
         machine.is_lost = False
         turn_on(self._cluster, machine)

@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.control_plane.operations import turn_off, turn_on
+from kubeproof.impl.control_plane.operations import delete_instance, turn_off, turn_on
 from kubeproof.impl.control_plane.workloads.losses import lose_machines
 from kubeproof.impl.control_plane.workloads.pool import Pool
 from tests.impl.choices import Choices
@@ -57,3 +57,13 @@ def test_a_pool_starts_half_of_its_machines_later_and_replaces_those_that_stay_o
     assert wait(cluster, lambda: failed.is_up) == 10
     assert (list_instances(cluster)[0], cluster.nodes[0].pods) == ("node-1/3", {})
     assert requests == ["DELETE /api/v1/nodes/node-1"] * 2
+
+
+def test_a_machine_whose_instance_is_deleted_while_it_boots_stays_off():
+    cluster, _ = build_machines([], nodes=3)
+    _, deleted, other = (kubelet.machine for kubelet in cluster.kubelets)
+    Pool(cluster, Choices())
+    wait(cluster, lambda: "node-2/1" in list_instances(cluster))
+    delete_instance(cluster, "node-2")
+    run(cluster, 10)
+    assert (deleted.is_up, other.is_up) == (False, True)
