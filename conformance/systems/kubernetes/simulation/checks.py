@@ -27,7 +27,7 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.rules.removals import REQUESTED
-from kubeproof.conformance.systems.kubernetes.objects.fields import name
+from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.simulation import blame
@@ -154,8 +154,11 @@ class CheckedCluster:
         """
         if found.property != NO_EFFECT:
             return False
-        unlogged = {name(write.value) for write in self._responses.list_unanswered_writes()}
-        return any(about.name.rpartition("/")[2] in unlogged for about in found.objects if isinstance(about, ObjectName))
+        unlogged = {
+            ObjectName(write.kind, f"{namespace(write.value)}/{name(write.value)}".removeprefix("/"))
+            for write in self._responses.list_unanswered_writes()
+        }
+        return not unlogged.isdisjoint(found.objects)
 
     def _explain_logged(self, found: TraceFinding) -> AnyFinding:
         """Return a finding of the checker of logs with its line, and with the hazard that has caused it, if one has."""
