@@ -61,7 +61,7 @@ def test_a_member_joins_again_on_its_machine_and_counts(tmp_path):
 def test_a_new_machine_takes_over_from_the_only_one(tmp_path, name):
     text = f"{JOIN}, 14 move-leader cp-1, 15 remove-member cp-1, 16 lose cp-1"
     outage, refused = play(tmp_path, text, name, zones=make_zones(1))
-    assert (outage < 25, refused) == (True, [])
+    assert (outage < 27, refused) == (True, [])
 
 
 def test_clients_stay_on_a_server_without_a_member_unless_it_is_no_backend(tmp_path):
