@@ -168,7 +168,8 @@ class EtcdProcess(Process):
 
         Without that wait it could return a stale read, which it confirms without a quorum.
         """
-        if len(self._members) != 1:
+        # A member that has started alone is an ordinary one as soon as its cluster has other voters.
+        if len(self._members) != 1 or len(member.server.cluster.voters) > 1:
             return True
         raft = member.node.raft
         return self.is_leader and raft.log.match_term(raft.log.applied, raft.term)

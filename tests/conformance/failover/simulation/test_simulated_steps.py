@@ -61,7 +61,7 @@ def test_a_member_joins_again_on_its_machine_and_counts(tmp_path):
 def test_a_new_machine_takes_over_from_the_only_one(tmp_path, name):
     text = f"{JOIN}, 14 move-leader cp-1, 15 remove-member cp-1, 16 lose cp-1"
     outage, refused = play(tmp_path, text, name, zones=make_zones(1))
-    assert (outage < 27, refused) == (True, [])
+    assert (outage < 25, refused) == (True, [])
 
 
 def test_clients_stay_on_a_server_without_a_member_unless_it_is_no_backend(tmp_path):
@@ -74,3 +74,8 @@ def test_clients_stay_on_a_server_without_a_member_unless_it_is_no_backend(tmp_p
 def test_a_backend_gets_connections_once_it_is_added(tmp_path):
     outage, _ = play(tmp_path, f"{JOIN}, 14 remove-backend cp-1, 20 add-backend new", zones=make_zones(1))
     assert outage == pytest.approx(6, abs=1)
+
+
+def test_a_member_that_has_started_alone_still_serves_as_a_follower(tmp_path):
+    outage, _ = play(tmp_path, f"{JOIN}, 14 move-leader cp-1", zones=make_zones(1))
+    assert outage < 2
