@@ -33,6 +33,8 @@ class Settings(NamedTuple):
     """The minor version of a real component that it serves, or of a user's cluster. `Older` and Pod Security follow it."""
     coordinates_elections: bool = False
     """Whether it has the feature gate CoordinatedLeaderElection, and serves coordination.k8s.io/v1beta1."""
+    notes_managers: bool = True
+    """Whether writes other than `apply` are noted in `managedFields`, which takes a third of a write's time."""
     exact_definitions: bool = True
     """False only to replay the Run of an earlier kubeproof. There, the deletion of a CustomResourceDefinition raised its
     generation, and the short names and categories that it had dropped stayed accepted."""

@@ -29,7 +29,7 @@ def create(target: Target, value: Object, admission: Admission, context: Context
         raise ApiError(404, "NotFound", "the server could not find the requested resource")
     write = Write(target, value, None)
     _warn_of_duplicate_owners(value, context)
-    if verb != "apply":
+    if verb != "apply" and context.settings.notes_managers:
         tracker_of(target.kind, target.subresource).note(value, None, context.manager, context.now)
     try:
         yield from admission.admit(write, context)
@@ -90,7 +90,7 @@ def update(
             named = Preconditions(uid=value["metadata"].get("uid") or "")
         write = Write(target, value, old)
         _warn_of_duplicate_owners(value, context)
-        if verb != "apply":
+        if verb != "apply" and context.settings.notes_managers:
             tracker_of(target.kind, target.subresource).note(value, old, context.manager, context.now)
         try:
             yield from admission.admit(write, context)

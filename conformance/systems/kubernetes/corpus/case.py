@@ -1,0 +1,127 @@
+"""The cases of the corpus and their recordings, as files have them.
+
+An object is named as `Pod/web-0`. One with a generated name is `Pod/web-~2`, the second with that prefix. The objects and patches
+of a case have placeholders for whatever differs between runs, which normal_form.py lists.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from msgspec import Struct
+
+Object = dict[str, Any]
+
+STEP_S = 16
+"""The length of a step. It lets the first backoff of a Job's pod expire, which takes 10 seconds."""
+STEPS_MAX = 9
+COLD_STEPS = (0, 5)
+"""The components are stopped during the actions of these steps, so they start on a given state."""
+REFUSAL_S = 4
+"""For so long after the actions of its step does a refusal hold, unless it lasts."""
+
+
+class _Action(Struct, frozen=True, tag_field="do", omit_defaults=True, forbid_unknown_fields=True):
+    pass
+
+
+class Create(_Action, frozen=True, tag="create"):
+    """Creates an object, and then writes its status, if it has one."""
+
+    object: Object
+
+
+class Patch(_Action, frozen=True, tag="patch"):
+    """Sends a JSON merge patch."""
+
+    kind: str
+    name: str
+    patch: Object
+    subresource: Literal["", "status", "resize"] = ""
+
+
+class Delete(_Action, frozen=True, tag="delete"):
+    """Deletes an object with these DeleteOptions."""
+
+    kind: str
+    name: str
+    options: Object = {}
+
+
+class Bind(_Action, frozen=True, tag="bind"):
+    """Binds a pod to a node, as a scheduler would."""
+
+    kind: Literal["Pod"]
+    name: str
+    node: str
+
+
+class Evict(_Action, frozen=True, tag="evict"):
+    """Asks for the eviction of a pod."""
+
+    kind: Literal["Pod"]
+    name: str
+
+
+class Refuse(_Action, frozen=True, tag="refuse"):
+    """Makes the API server forbid one sort of the components' writes, such as `CREATE.pods` or `UPDATE.jobs.status`.
+
+    It replaces an earlier refusal. One that `lasts` holds until the components are stopped.
+    """
+
+    what: str
+    lasts: bool = False
+
+
+Action = Create | Patch | Delete | Bind | Evict | Refuse
+Answer = int | list[int | str]
+"""The code of a response. For an invalid object, that code and the fields which the response names."""
+
+
+class Case(Struct, frozen=True):
+    """The actions of each step."""
+
+    name: str
+    family: str
+    steps: list[list[Action]]
+
+
+class Moments(Struct, frozen=True, omit_defaults=True):
+    """The times of a step, in seconds since 1970."""
+
+    start: float
+    """When its actions began."""
+    end: float
+    """When it was observed."""
+    up: float | None = None
+    """In a cold step, when the components began to work."""
+    recovery: float | None = None
+    """When a refusal ended, if one did within the step."""
+
+
+class Observation(Struct, frozen=True, omit_defaults=True):
+    """What has happened in a step."""
+
+    answers: list[Answer] = []
+    """The answer to each action."""
+    changes: dict[str, Object | None] = {}
+    """The normal form of each object that has changed, or None if it is gone."""
+    created: dict[str, int] = {}
+    """The number of new objects of each kind. It includes those that are gone again."""
+    events: list[str] = []
+    """The Events that a kind of object has for the first time, such as `Job Warning BackoffLimitExceeded`."""
+    last_writes: dict[str, float] = {}
+    """The time of the last write to each kind, in seconds after the start of the step."""
+
+
+class Recording(Case, frozen=True):
+    """A case with what real programs have done. Each step has its moments and its observation."""
+
+    namespace: str
+    clock: list[Moments]
+    observations: list[Observation]
+
+
+def is_accepted(answer: Answer) -> bool:
+    """Whether the API server has carried out an action."""
+    return isinstance(answer, int) and answer < 300

@@ -1,0 +1,109 @@
+"""Finds the first difference between two runs of a case, and between a recording and the reference."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any, NamedTuple
+
+from msgspec import structs
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
+from kubeproof.conformance.systems.kubernetes.corpus.declared import is_declared
+from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, play
+from kubeproof.impl.release import Release
+
+EARLY_S, LATE_S = 2.5, 6
+"""By so much may the last write of a step precede or follow the reference's. Times in objects are rounded to seconds, and a busy
+machine delays a program, but never hurries it."""
+NEAR_END_S = 2.5
+"""A timer that is due so shortly before the end of a step may fire after it."""
+_NAME = re.compile(r"/.*")
+
+
+class Difference(NamedTuple):
+    """A value that differs after a step. The subject is an object, such as `Pod/web-0`, or a kind, or an action."""
+
+    step: int
+    subject: str
+    field: str
+    expected: Any
+    seen: Any
+
+    @property
+    def place(self) -> str:
+        """The kind and the field, which are the same for differences with one cause, such as `Job status.ready`."""
+        return f"{_NAME.sub('', self.subject)} {self.field}".strip()
+
+
+def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observation]) -> Difference | None:
+    """Return the first difference that is not declared. It compares as many steps as both runs have."""
+    ours: dict[str, Object | None] = {}
+    theirs: dict[str, Object | None] = {}
+    for step, (one, other) in enumerate(zip(expected, seen, strict=False)):
+        ours |= one.changes
+        theirs |= other.changes
+        changed = sorted(one.changes.keys() | other.changes.keys())
+        pairs = [
+            *(
+                (f"action {number}", "answer", *pair)
+                for number, pair in enumerate(zip(one.answers, other.answers, strict=True), 1)
+            ),
+            *((key, "", ours.get(key), theirs.get(key)) for key in changed),
+            *(
+                (kind, "(new objects)", one.created.get(kind, 0), other.created.get(kind, 0))
+                for kind in one.created | other.created
+            ),
+            ("the new Events", "", one.events, other.events),
+            *(_pair_times(one, other) if _is_punctual(case, step) else ()),
+        ]
+        for subject, name, first, second in pairs:
+            for field, *values in _iter_differences(first, second, name):
+                difference = Difference(step, subject, field, *values)
+                if not is_declared(difference.place):
+                    return difference
+    return None
+
+
+def compare_with_reference(recording: Recording, release: Release) -> Difference | None:
+    """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it.
+
+    Raises Unrest if the reference does not come to rest.
+    """
+    earlier_ends = [structs.replace(moments, end=moments.end - NEAR_END_S) for moments in recording.clock]
+    found = []
+    for chance, clock in ((Chance(), recording.clock), (Chance(1), recording.clock), (Chance(), earlier_ends)):
+        expected = play(recording, release, chance, clock, recording.namespace)
+        difference = compare(recording, expected, recording.observations)
+        if difference is None:
+            return None
+        found.append(difference)
+    return max(found, key=lambda difference: difference.step)
+
+
+def _is_punctual(case: Case, step: int) -> bool:
+    """Whether the times of a step are determined. After a refusal, they depend on how often a component has tried."""
+    since = max(cold for cold in COLD_STEPS if cold <= step)
+    return not any(isinstance(action, Refuse) for actions in case.steps[since : step + 1] for action in actions)
+
+
+def _pair_times(expected: Observation, seen: Observation) -> Iterator[tuple[str, str, float, float]]:
+    """Yield the kinds whose last write has come too early or too late. A write that leaves no trace may be missing."""
+    for kind in sorted(expected.last_writes.keys() & seen.last_writes.keys()):
+        ours, theirs = expected.last_writes[kind], seen.last_writes[kind]
+        if not ours - EARLY_S <= theirs <= ours + LATE_S:
+            yield kind, "(second of the last write)", ours, theirs
+
+
+def _iter_differences(expected: Any, seen: Any, field: str) -> Iterator[tuple[str, Any, Any]]:
+    """Yield the innermost fields in which two values differ. An item of a list is named by its type, if it has one."""
+    if expected == seen:
+        return
+    if isinstance(expected, dict) and isinstance(seen, dict):
+        for name in sorted(expected.keys() | seen.keys()):
+            yield from _iter_differences(expected.get(name), seen.get(name), f"{field}.{name}" if field else name)
+    elif field and isinstance(expected, list) and isinstance(seen, list) and len(expected) == len(seen):
+        for ours, theirs in zip(expected, seen, strict=True):
+            yield from _iter_differences(ours, theirs, f"{field}[{ours.get('type', '') if isinstance(ours, dict) else ''}]")
+    else:
+        yield field, expected, seen

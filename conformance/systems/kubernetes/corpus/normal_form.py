@@ -1,0 +1,145 @@
+"""Turns the objects of a run into a form that is the same in every run, and the placeholders of a case into those of this run.
+
+| placeholder | stands for |
+|---|---|
+| `zzns` | the namespace of the case. It also begins the names of its nodes, volumes and other objects without a namespace |
+| `web-~` | a name that was generated from the prefix `web-` |
+| `{uid Pod/a}`, `{uid Pod/a@2}` | the uid of the first object of that name, and of the second |
+| `{hash 1}` | the hash of the first template for which a controller has made a revision |
+| `{step 2}` | any time within that step |
+| `{seconds ago 300}` | a time before the case began |
+| `{minute 1}` | the minute after the one in which it began, as the name of a CronJob's Job has it |
+"""
+
+from __future__ import annotations
+
+import re
+from bisect import bisect_right
+from collections import Counter
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Object
+from kubeproof.impl.client.times import seconds, timestamp
+
+OWN = "zzns"
+NO_UID = "00000000-0000-0000-0000-000000000000"
+PREFIX_MAX, SUFFIX_LENGTH = 58, 5
+HISTORY_S = 10**6
+"""An earlier time is no placeholder's, and stays as it is."""
+HASH_LABELS = {
+    "ReplicaSet": ("pod-template-hash",),
+    "ControllerRevision": ("controller.kubernetes.io/hash", "controller-revision-hash"),
+}
+OMITTED = frozenset({"resourceVersion", "managedFields", "message"})
+"""Versions count the writes of all cases. The managers of fields are the API server's work, and messages are for people."""
+OMITTED_ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time"
+UNORDERED = frozenset(
+    {"conditions", "finalizers", "taints", "active", "succeeded", "failed"}
+    | {"endpoints", "subsets", "addresses", "notReadyAddresses", "forZones"}
+)
+"""The order of these lists depends on that of a map, or on which worker was first."""
+_CHOSEN = re.compile(
+    r"(?P<uid>[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})"
+    r"|(?P<time>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)"
+    r"|(?<=-)(?P<minute>[23]\d{7})\b"
+    r"|(?P<address>10\.96\.\d+\.\d+)"
+    r'|(?<=odePort":)(?P<port>\d+)'
+)
+_PLACEHOLDER = re.compile(r'\{(uid|hash) ([^{}"]+)\}|\{(step|seconds ago|minute) (-?\d{1,9})\}')
+
+
+def encode(value: Any) -> str:
+    """Return JSON that is equal for equal values."""
+    return msgspec.json.encode(value, order="sorted").decode()
+
+
+class Placeholders:
+    """What the placeholders stand for in one run. Its owner appends the second at which each step starts to `starts`."""
+
+    def __init__(self, namespace: str) -> None:
+        self.starts: list[int] = []
+        self._namespace = namespace
+        self._uids: dict[str, str] = {}
+        self._incarnations = Counter[str]()
+        self._generated: dict[str, str] = {}
+        self._hashes: dict[str, str] = {}
+
+    def learn(self, kind: str, metadata: Object) -> None:
+        """Take note of the uid and the name of an object, unless it is known."""
+        if metadata["uid"] in self._uids:
+            return
+        name, labels, prefix = metadata["name"], metadata.get("labels") or {}, metadata.get("generateName", "")[:PREFIX_MAX]
+        for hashed in (labels.get(label, "") for label in HASH_LABELS.get(kind, ())):
+            if len(hashed) > SUFFIX_LENGTH and name.endswith(hashed):
+                self._hashes.setdefault(hashed, f"{{hash {len(self._hashes) + 1}}}")
+        if prefix and name[:-SUFFIX_LENGTH] == prefix:
+            self._generated[name] = f"{prefix}~"
+        # This name stands inside a placeholder, which cannot contain another.
+        key = f"{kind}/{self._hide(name)}".replace("{", "(").replace("}", ")")
+        if name not in self._generated:
+            self._incarnations[key] += 1
+        self._uids[metadata["uid"]] = f"{key}@{self._incarnations[key]}" if self._incarnations[key] > 1 else key
+
+    def normalise(self, kind: str, value: Object) -> Object:
+        """Return the normal form of an object."""
+        metadata = dict(value["metadata"])
+        if deadline := metadata.get("deletionTimestamp"):  # The end of a grace period may lie in a step that has not begun.
+            metadata["deletionTimestamp"] = timestamp(seconds(deadline) - metadata.get("deletionGracePeriodSeconds", 0))
+        if annotations := metadata.get("annotations"):
+            metadata["annotations"] = {name: text for name, text in annotations.items() if name != OMITTED_ANNOTATION} or None
+        if kind == "EndpointSlice":  # The controller batches changes, so the number of its writes varies.
+            metadata.pop("generation", None)
+        text = self._hide(msgspec.json.encode(value | {"metadata": metadata, "kind": kind, "apiVersion": None}).decode())
+        unordered = UNORDERED | {"ports"} if kind.startswith("Endpoint") else UNORDERED
+        form: Object = _tidy(msgspec.json.decode(text), unordered)
+        return form
+
+    def fill(self, text: str) -> str:
+        """Return a text with the values of this run in place of its placeholders."""
+        return _PLACEHOLDER.sub(self._find_value, text).replace(OWN, self._namespace)
+
+    def _hide(self, text: str) -> str:
+        text = _CHOSEN.sub(self._find_placeholder, text)
+        for table in (self._generated, self._hashes):
+            for actual, placeholder in table.items():
+                text = text.replace(actual, placeholder)
+        return text.replace(self._namespace, OWN)
+
+    def _find_placeholder(self, found: re.Match[str]) -> str:
+        text = found[0]
+        match found.lastgroup:
+            case "uid":
+                return f"{{uid {self._uids[text]}}}" if text in self._uids else text
+            case "time":
+                time = int(seconds(text))
+                if time >= self.starts[0]:
+                    return f"{{step {bisect_right(self.starts, time) - 1}}}"
+                return f"{{seconds ago {self.starts[0] - time}}}" if self.starts[0] - time < HISTORY_S else text
+            case "minute":
+                return f"{{minute {int(text) - self.starts[0] // 60}}}"
+            case "address":
+                return "10.96.0.0"
+        return "30000"
+
+    def _find_value(self, found: re.Match[str]) -> str:
+        match found[1] or found[3]:
+            case "uid":
+                return next((uid for uid, key in self._uids.items() if key == found[2]), NO_UID)
+            case "hash":
+                return next((actual for actual, placeholder in self._hashes.items() if placeholder == found[0]), "unknown")
+            case "minute":
+                return str(self.starts[0] // 60 + int(found[4]))
+            case "step":
+                return timestamp(self.starts[max(0, min(int(found[4]), len(self.starts) - 1))])
+        return timestamp(self.starts[0] - int(found[4]))
+
+
+def _tidy(value: Any, unordered: frozenset[str], name: str = "") -> Any:
+    if type(value) is dict:
+        return {key: _tidy(child, unordered, key) for key, child in value.items() if key not in OMITTED and child is not None}
+    if type(value) is list:
+        items = [_tidy(item, unordered) for item in value]
+        return sorted(items, key=encode) if len(items) > 1 and name in unordered else items
+    return value

@@ -1,0 +1,208 @@
+"""Runs a case on the reference, with a simulated clock."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cache, partial
+from math import inf
+from random import Random
+from typing import NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import (
+    COLD_STEPS,
+    REFUSAL_S,
+    STEP_S,
+    STEPS_MAX,
+    Action,
+    Answer,
+    Case,
+    Moments,
+    Observation,
+)
+from kubeproof.conformance.systems.kubernetes.corpus.families import (
+    DISABLED_PLUGINS,
+    FAMILIES,
+    KINDS,
+    OPTIONS,
+    PRIORITY_CLASSES,
+    Family,
+)
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
+from kubeproof.conformance.systems.kubernetes.corpus.session import Session
+from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
+from kubeproof.conformance.systems.kubernetes.host.driver import Processes
+from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
+from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Unrest
+from kubeproof.impl.client.requests import NAMESPACES, collection_of, create
+from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
+from kubeproof.impl.controllers import all_controllers
+from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
+from kubeproof.impl.release import Release
+from kubeproof.impl.scheduler.configuration import Configuration
+from kubeproof.impl.scheduler.process import SchedulerProcess
+from kubeproof.impl.store.records import Event
+
+FIRST_SECOND = 4
+"""The second of a minute at which a case starts, so that no minute begins near the end of a step."""
+USUAL_CLOCK = tuple(
+    Moments(start, start + STEP_S - 0.5) for start in (BEGIN + FIRST_SECOND + STEP_S * step for step in range(STEPS_MAX))
+)
+SCHEDULER_LOOK_S = 2.5
+"""The scheduler has no timer that it could tell, so it is woken so often."""
+SLOW_REQUEST_S, SLOW_REQUESTS_S = 1, 4
+WRITES_MAX = 300
+"""Components that send more writes in one step do not come to rest."""
+_OPERATIONS = {"POST": "CREATE", "PUT": "UPDATE", "PATCH": "UPDATE", "DELETE": "DELETE"}
+_FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "refused"})
+
+
+class Chance(NamedTuple):
+    """What a case must not depend on. The seed decides generated names, uids and the scheduler's ties."""
+
+    seed: int = 0
+    is_slow: bool = False
+    """Whether requests take time, and the components react between two actions."""
+
+
+USUAL_CHANCE = Chance()
+
+
+def name_write(request: Request) -> str:
+    """Return the sort of a write as a refusal names it, such as `UPDATE.jobs.status`."""
+    resource, _namespace = collection_of(request.path)
+    _name, _, subresource = request.path.rpartition(f"/{resource.plural}/")[2].partition("/")
+    is_named = not request.path.endswith(f"/{resource.plural}")
+    return f"{_OPERATIONS[request.method]}.{resource.plural}" + (f".{subresource}" if is_named and subresource else "")
+
+
+@cache
+def _find_controllers(family: Family) -> list[Controller]:
+    return [each for each in (*all_controllers(OPTIONS), ROLE_AGGREGATION) if get_flag_name(each) in family.controllers]
+
+
+class ReferenceRun(Alone):
+    """The reference's API server and the components of a family. Call `begin`, `perform` and `finish` for each step.
+
+    `writes` has the sorts of the writes that the components have sent in the step.
+    """
+
+    def __init__(
+        self,
+        family: Family,
+        release: Release,
+        chance: Chance = USUAL_CHANCE,
+        clock: Sequence[Moments] = USUAL_CLOCK,
+        namespace: str = OWN,
+    ) -> None:
+        self.session = Session(self.handle, family, namespace)
+        self.writes: list[str] = []
+        self._release, self._chance, self._clock = release, chance, clock
+        self._step, self._time = -1, clock[0].start
+        settings = Settings(disabled_plugins=DISABLED_PLUGINS, release=release, notes_managers=False)
+        super().__init__(
+            lambda: timestamp(self._time), Random(chance.seed), libraries=LIBRARIES, bootstraps=False, settings=settings
+        )
+        self._processes = Processes(self._serve, lambda: self._time, rounds_max=WRITES_MAX)
+
+    def begin(self) -> None:
+        """Start the next step."""
+        self._step += 1
+        self._time, self.writes = self._clock[self._step].start, []
+        self.session.begin(self._time)
+        if self._step == 0:
+            self.handle(create(NAMESPACES.path(""), {"metadata": {"name": self.session.namespace}}))
+            for value in PRIORITY_CLASSES if "Pod" in self.session.family.kinds else ():
+                self.handle(create("/apis/scheduling.k8s.io/v1/priorityclasses", value))
+        if self._step in COLD_STEPS:
+            self._processes.stop(CONTROLLER_MANAGER)
+            self._processes.stop(SCHEDULER)
+            self.session.refusal = None
+
+    def perform(self, action: Action) -> Answer:
+        """Do one action of the step."""
+        return self.session.perform(action, self._pause)
+
+    def finish(self) -> Observation:
+        """Let the rest of the step pass. Raises Unrest."""
+        moments, has_scheduler = self._clock[self._step], self.session.family.has_scheduler
+        if self._step in COLD_STEPS:
+            self._time = max(self._time, moments.up or 0)
+            self._start_components()
+        is_brief = self.session.refusal and not self.session.refusal.lasts
+        recovery = (moments.recovery or self._time + REFUSAL_S) if is_brief else inf
+        while True:
+            self._processes.converge(syncs=has_scheduler)
+            due = min(self._processes.next_time(), self._time + SCHEDULER_LOOK_S if has_scheduler else inf)
+            if is_brief and min(due, moments.end) >= min(recovery, moments.end):
+                self.session.refusal = None
+            if due > moments.end:
+                return self.session.observe()
+            self._time = max(self._time + 0.001, due)
+
+    def after_write(self, events: Sequence[Event]) -> None:
+        """Show the session what a watch would."""
+        super().after_write(events)
+        for event in events:
+            is_gone = not event.kv.value
+            stored = event.prev_kv if is_gone else event.kv
+            assert stored is not None
+            value = msgspec.json.decode(stored.value) if stored.value.startswith(b"{") else {}
+            if kind := KINDS.get(value.get("kind", "")):
+                self.session.note(kind.name, kind.strategy.served(value), self._time, is_gone=is_gone)
+
+    def _start_components(self) -> None:
+        family = self.session.family
+        if family.controllers:
+            self._processes.start(
+                CONTROLLER_MANAGER, partial(ControllerManager, _find_controllers(family), release=self._release)
+            )
+        if family.has_scheduler:
+            configuration = Configuration().with_release(self._release)
+            choose = Random(self._chance.seed).choice
+            self._processes.start(SCHEDULER, partial(SchedulerProcess, choose, configuration=configuration))
+
+    def _serve(self, request: Request) -> Response:
+        """Answer a request of a component."""
+        if request.method == "GET":
+            return self.handle(request)
+        what = name_write(request)
+        if what.endswith(".events"):  # Nothing reads them, so they need not be stored.
+            if request.method == "POST":
+                self.session.note_event(msgspec.json.decode(request.body))
+            return Response(201, {"kind": "Event", "metadata": {}})
+        self.writes.append(what)
+        if len(self.writes) > WRITES_MAX:
+            raise Unrest(f"the components still write after {WRITES_MAX} writes in one step")
+        if self.session.refusal and self.session.refusal.what == what:
+            return _FORBIDDEN
+        self._spend_time()
+        return self.handle(request)
+
+    def _pause(self) -> None:
+        if self._chance.is_slow:
+            self._spend_time()
+            self._processes.converge()
+
+    def _spend_time(self) -> None:
+        if self._chance.is_slow:
+            self._time = max(self._time, min(self._time + SLOW_REQUEST_S, self._clock[self._step].start + SLOW_REQUESTS_S))
+
+
+def play(
+    case: Case, release: Release, chance: Chance = USUAL_CHANCE, clock: Sequence[Moments] = USUAL_CLOCK, namespace: str = OWN
+) -> Iterator[Observation]:
+    """Yield what the reference does in each step of a case. Raises Unrest."""
+    run = ReferenceRun(FAMILIES[case.family], release, chance, clock, namespace)
+    for actions in case.steps:
+        run.begin()
+        for action in actions:
+            run.perform(action)
+        yield run.finish()
