@@ -127,6 +127,7 @@ SUBJECTS = (
         bugs=("impl.controllers.bugs", "impl.cloud.bugs", "impl.node.bugs"),
         formats="conformance.systems.kubernetes.answers.controllers.formats:FORMATS",
     ),
+    Subject("corpus", formats="conformance.systems.kubernetes.corpus.formats:FORMATS"),
     Subject("jepsen", formats="conformance.systems.jepsen.formats:FORMATS"),
     Subject(
         "kubernetes",

@@ -28,6 +28,7 @@ from kubeproof.conformance.scenarios.scenario import read_comment
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS
 from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import SAME_AT_REST
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
+from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED
@@ -118,7 +119,7 @@ def tabulate_engines() -> str:
     rows.append(
         (code(NO_NEW_DIFFERENCE), "The file of `--accepted` has each difference that has occurred.", "`check`, `conform`")
     )
-    rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS)]
+    rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS, SAME_OUTCOMES)]
     return table(("property", "what it says", "checked by"), rows)
 
 

@@ -98,11 +98,11 @@ class RejectionDetails(EvidenceDetails, kw_only=True):
     request: str | UnsetType = UNSET
     """In a trace of an API server, the request whose response differs from the reference's."""
     step: int | UnsetType = UNSET
-    """In a trace of controllers, the step after which the state differs from the reference's."""
+    """In a trace of controllers or of the corpus, the step after which the state differs from the reference's."""
     object: str | UnsetType = UNSET
     """The object that differs after that step."""
     case: str | UnsetType = UNSET
-    """In a trace of a scheduler, the case whose decision differs from the reference's."""
+    """In a trace of a scheduler or of the corpus, the case that differs from the reference."""
     event: int | UnsetType = UNSET
     """In a trace of Raft, the number of the rejected event, counted from 1."""
     accepted: int | UnsetType = UNSET

@@ -6,9 +6,11 @@ of a case have placeholders for whatever differs between runs, which normal_form
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
-from msgspec import Struct
+from msgspec import Meta, Struct
+
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 
 Object = dict[str, Any]
 
@@ -19,6 +21,10 @@ COLD_STEPS = (0, 5)
 """The components are stopped during the actions of these steps, so they start on a given state."""
 REFUSAL_S = 4
 """For so long after the actions of its step does a refusal hold, unless it lasts."""
+SPAN_MAX_S = 3600
+"""No recording of a case takes longer, even on a busy machine."""
+Time = Annotated[float, Meta(ge=10**9, le=4 * 10**9)]
+Name = Annotated[str, Meta(pattern=r"^[^/?#%]+$")]
 
 
 class _Action(Struct, frozen=True, tag_field="do", omit_defaults=True, forbid_unknown_fields=True):
@@ -30,12 +36,17 @@ class Create(_Action, frozen=True, tag="create"):
 
     object: Object
 
+    @property
+    def kind(self) -> str:
+        """The kind of the object."""
+        return str(self.object.get("kind"))
+
 
 class Patch(_Action, frozen=True, tag="patch"):
     """Sends a JSON merge patch."""
 
     kind: str
-    name: str
+    name: Name
     patch: Object
     subresource: Literal["", "status", "resize"] = ""
 
@@ -44,7 +55,7 @@ class Delete(_Action, frozen=True, tag="delete"):
     """Deletes an object with these DeleteOptions."""
 
     kind: str
-    name: str
+    name: Name
     options: Object = {}
 
 
@@ -52,7 +63,7 @@ class Bind(_Action, frozen=True, tag="bind"):
     """Binds a pod to a node, as a scheduler would."""
 
     kind: Literal["Pod"]
-    name: str
+    name: Name
     node: str
 
 
@@ -60,7 +71,7 @@ class Evict(_Action, frozen=True, tag="evict"):
     """Asks for the eviction of a pod."""
 
     kind: Literal["Pod"]
-    name: str
+    name: Name
 
 
 class Refuse(_Action, frozen=True, tag="refuse"):
@@ -85,17 +96,26 @@ class Case(Struct, frozen=True):
     family: str
     steps: list[list[Action]]
 
+    def __post_init__(self) -> None:
+        if self.family not in FAMILIES:
+            raise ValueError(f"family: expected one of {', '.join(FAMILIES)}")
+        if not 0 < len(self.steps) <= STEPS_MAX:
+            raise ValueError(f"steps: expected 1 to {STEPS_MAX} steps")
+        kinds = FAMILIES[self.family].kinds
+        if any(not isinstance(action, Refuse) and action.kind not in kinds for actions in self.steps for action in actions):
+            raise ValueError(f"steps: expected objects of the kinds {', '.join(kinds)}")
+
 
 class Moments(Struct, frozen=True, omit_defaults=True):
     """The times of a step, in seconds since 1970."""
 
-    start: float
+    start: Time
     """When its actions began."""
-    end: float
+    end: Time
     """When it was observed."""
-    up: float | None = None
+    up: Time | None = None
     """In a cold step, when the components began to work."""
-    recovery: float | None = None
+    recovery: Time | None = None
     """When a refusal ended, if one did within the step."""
 
 
@@ -117,9 +137,17 @@ class Observation(Struct, frozen=True, omit_defaults=True):
 class Recording(Case, frozen=True):
     """A case with what real programs have done. Each step has its moments and its observation."""
 
-    namespace: str
+    namespace: Annotated[str, Meta(pattern="^[a-z][a-z0-9]{3,15}$")]
     clock: list[Moments]
     observations: list[Observation]
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if [len(observation.answers) for observation in self.observations] != [*map(len, self.steps)]:
+            raise ValueError("observations: expected one for each step, with an answer for each action")
+        times = [time for moments in self.clock for time in (moments.start, moments.up, moments.end) if time]
+        if len(self.clock) != len(self.steps) or times != sorted(times) or times[-1] - times[0] > SPAN_MAX_S:
+            raise ValueError(f"clock: expected the times of each step, in their order and within {SPAN_MAX_S} seconds")
 
 
 def is_accepted(answer: Answer) -> bool:

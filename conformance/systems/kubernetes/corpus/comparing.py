@@ -8,9 +8,11 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.declared import is_declared
 from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, play
+from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
 
 EARLY_S, LATE_S = 2.5, 6
@@ -66,19 +68,26 @@ def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observat
 
 
 def compare_with_reference(recording: Recording, release: Release) -> Difference | None:
-    """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it.
-
-    Raises Unrest if the reference does not come to rest.
-    """
+    """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it."""
     earlier_ends = [structs.replace(moments, end=moments.end - NEAR_END_S) for moments in recording.clock]
     found = []
     for chance, clock in ((Chance(), recording.clock), (Chance(1), recording.clock), (Chance(), earlier_ends)):
-        expected = play(recording, release, chance, clock, recording.namespace)
-        difference = compare(recording, expected, recording.observations)
+        difference = _compare_once(recording, play(recording, release, chance, clock, recording.namespace))
         if difference is None:
             return None
         found.append(difference)
     return max(found, key=lambda difference: difference.step)
+
+
+def _compare_once(recording: Recording, reference: Iterator[Observation]) -> Difference | None:
+    expected: list[Observation] = []
+    unrest = None
+    try:
+        for observation in reference:
+            expected.append(observation)  # noqa: PERF402  The steps before an exception are compared, too.
+    except Unrest:
+        unrest = Difference(len(expected), "the work of the components", "", Described("no end"), Described("an end"))
+    return compare(recording, expected, recording.observations) or unrest
 
 
 def _is_punctual(case: Case, step: int) -> bool:

@@ -2,11 +2,7 @@
 
 from __future__ import annotations
 
-DECLARED = {
-    "Secret data.token": "A token is signed with the key of its cluster.",
-    "Secret data.ca.crt": "Each cluster has its own certificate.",
-    "ConfigMap data.ca.crt": "Each cluster has its own certificate.",
-}
+DECLARED: dict[str, str] = {}
 
 
 def is_declared(place: str) -> bool:

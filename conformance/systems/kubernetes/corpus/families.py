@@ -8,9 +8,8 @@ from __future__ import annotations
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from kubeproof.conformance.systems.kubernetes.corpus.case import Object
 from kubeproof.impl.apiserver.registry.kinds import KINDS as ALL_KINDS
-from kubeproof.impl.client.requests import Resource
+from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.controllers import Options
 

@@ -8,6 +8,7 @@
 | `{hash 1}` | the hash of the first template for which a controller has made a revision |
 | `{step 2}` | any time within that step |
 | `{seconds ago 300}` | a time before the case began |
+| `Y3JlZGVudGlhbA==` | a token or a certificate. It is valid in a Secret, as it is `credential` in base64 |
 | `{minute 1}` | the minute after the one in which it began, as the name of a CronJob's Job has it |
 """
 
@@ -28,6 +29,9 @@ NO_UID = "00000000-0000-0000-0000-000000000000"
 PREFIX_MAX, SUFFIX_LENGTH = 58, 5
 HISTORY_S = 10**6
 """An earlier time is no placeholder's, and stays as it is."""
+CREDENTIAL = "Y3JlZGVudGlhbA=="
+CREDENTIAL_KEYS, CREDENTIAL_LENGTH_MIN = ("token", "ca.crt"), 40
+"""A shorter value of these keys is one that the case has written."""
 HASH_LABELS = {
     "ReplicaSet": ("pod-template-hash",),
     "ControllerRevision": ("controller.kubernetes.io/hash", "controller-revision-hash"),
@@ -91,6 +95,9 @@ class Placeholders:
             metadata["annotations"] = {name: text for name, text in annotations.items() if name != OMITTED_ANNOTATION} or None
         if kind == "EndpointSlice":  # The controller batches changes, so the number of its writes varies.
             metadata.pop("generation", None)
+        if kind in ("Secret", "ConfigMap") and (data := value.get("data")):
+            long = [key for key in CREDENTIAL_KEYS if len(data.get(key, "")) >= CREDENTIAL_LENGTH_MIN]
+            value = value | {"data": data | dict.fromkeys(long, CREDENTIAL)}
         text = self._hide(msgspec.json.encode(value | {"metadata": metadata, "kind": kind, "apiVersion": None}).decode())
         unordered = UNORDERED | {"ports"} if kind.startswith("Endpoint") else UNORDERED
         form: Object = _tidy(msgspec.json.decode(text), unordered)

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
 )
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 
 _FLAGS = {"gracePeriodSeconds": "--grace-period", "propagationPolicy": "--cascade"}
 
@@ -41,12 +42,12 @@ def describe_action(action: Action) -> str:
     """Return a command of kubectl, or a sentence if it has none."""
     match action:
         case Create():
-            value = action.object | {"apiVersion": KINDS[action.object["kind"]].api_version}
+            value = conceal(action.object, kind=action.kind) | {"apiVersion": KINDS[action.kind].api_version}
             command = f"kubectl create -f - <<< {shlex.quote(encode(value))}"
             return f"{command}  # and then write this status" if value.get("status") and value["kind"] != "Node" else command
         case Patch():
             subresource = f" --subresource {action.subresource}" if action.subresource else ""
-            patch = shlex.quote(encode(action.patch))
+            patch = shlex.quote(encode(conceal(action.patch, kind=action.kind)))
             return f"kubectl patch {action.kind.lower()} {action.name}{subresource} --type merge -p {patch}"
         case Delete():
             flags = [f"{_FLAGS.get(name, name)}={str(value).lower()}" for name, value in action.options.items()]

@@ -1,0 +1,54 @@
+"""Checks recordings of cases against the reference, for `kubeproof check` and the main job."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
+from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both, split_path
+from kubeproof.impl.release import Release
+
+SAME_OUTCOMES = Agreement("same_outcomes", "After each step of a case, the objects and Events are those of the reference.")
+
+
+class CaseMismatch(Mismatch):
+    """The first difference of a case, with the steps that lead to it."""
+
+    def __init__(self, line: int, case: Case, difference: Difference) -> None:
+        step, subject, field, *values = difference
+        kind, _, name = subject.partition("/")
+        if name and not field:
+            expected, seen = (MISSING if value is None else Described("this object") for value in values)
+        else:
+            concealed = conceal_both(*values, split_path(field), kind) if name else values
+            expected, seen = (MISSING if value is None else value for value in concealed)
+        place = CheckDetails(case=case.name, step=step, field=difference.place)
+        super().__init__(
+            SAME_OUTCOMES, line, (f"case {case.name}", f"step {step}", f"{subject} {field}".strip()), place, expected, seen
+        )
+        self._steps = [*describe_case(Case(case.name, case.family, case.steps[: step + 1]))]
+
+    def details(self, path: str) -> CheckDetails:
+        """Return the details for the result."""
+        details = super().details(path)
+        details.evidence = [*(details.evidence or ()), *(Evidence(None, None, line) for line in self._steps)]
+        return details
+
+
+class CorpusChecker(ComparingChecker):
+    """Runs each case on a new reference. `events` counts the cases that agree."""
+
+    def __init__(self, release: Release) -> None:
+        super().__init__(SAME_OUTCOMES, "the trace has no case")
+        self.release = release
+
+    def take(self, line: int, recording: Recording) -> None:
+        """Check one case. Raises Mismatch."""
+        if difference := compare_with_reference(recording, self.release):
+            raise CaseMismatch(line, recording, difference)
+        self.has_compared = True
+        self.events += 1

@@ -1,0 +1,24 @@
+"""Registers recordings of cases as a file format of `kubeproof check`.
+
+The checker is imported only when such a file is opened, which keeps startup fast.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from kubeproof.conformance.run.format import Checker, Reader
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import make_answers_format
+from kubeproof.impl.release import Release
+
+
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release) -> tuple[Reader, Checker]:
+    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
+    from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
+    from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecker
+
+    return LineReader(path, blocks, Recording, Header), CorpusChecker(release)
+
+
+FORMATS = (make_answers_format("corpus", _open),)
