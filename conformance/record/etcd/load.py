@@ -26,7 +26,7 @@ from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.members import Members
 from kubeproof.conformance.record.etcd.watcher import RETRY_S, Visitor, Watcher, WatcherAhead
-from kubeproof.conformance.record.etcd.workload import Requests, Workload
+from kubeproof.conformance.record.etcd.workload import ALL_KEYS, Requests, Workload
 from kubeproof.conformance.run.interruption import defer_signals
 
 CLIENT_TIMEOUT_S = 2.0
@@ -206,11 +206,20 @@ class Load:
         self.wait(lambda: False, seconds)
 
     def finish(self, limit_s: float) -> Recovery:
-        """Let the clients send their remaining requests, unless all members are down for `limit_s`, and then `recover`."""
+        """Let the clients send their remaining requests, unless all members are down for `limit_s`. Then `recover`, and stop.
+
+        The store can still change by itself: a lease expires, or a write with an unknown outcome is applied. So the recording
+        ends at a moment when all watchers have the same changes, and they record nothing after it.
+        """
         self.awaits_faults = False
         while not self.is_done() and self.wait(self.members.list_up, limit_s):
             self.wait(lambda: self.is_done() or not self.members.list_up())
-        return self.recover(limit_s)
+        while True:
+            recovery = self.recover(limit_s)
+            with self.log.lock():
+                if recovery.explain() or not self._list_behind(self._find_last_change()):
+                    self.stop()
+                    return recovery
 
     def recover(self, limit_s: float) -> Recovery:
         """Read all keys at each member as soon as it responds, and wait until the watchers have all changes up to then."""
@@ -227,19 +236,26 @@ class Load:
         return [member for member in self.members.all if member in self._unread]
 
     def _wait_for_watchers(self) -> list[Endpoint]:
-        last = max([self._changed, *(watcher.next_revision - 1 for watcher in self._watchers)])
-
-        def list_behind() -> dict[Watcher, int]:
-            awaited = (watcher for watcher in self._watchers if not self.members.down.issuperset(watcher.route))
-            return {watcher: watcher.reached for watcher in awaited if watcher.reached < last}
+        last = self._find_last_change()
 
         def has_advanced() -> bool:
-            return list_behind() != behind
+            return self._list_behind(last) != behind
 
-        behind = list_behind()
+        behind = self._list_behind(last)
         while behind and self.wait(has_advanced, CATCH_UP_S):
-            behind = list_behind()
+            behind = self._list_behind(last)
         return [member for member in self.members.all if any(watcher.member == member for watcher in behind)]
+
+    def _find_last_change(self) -> int:
+        """Return the revision of the latest change that a client or a watcher knows of."""
+        # A read does not reveal a key that was deleted with its lease. But if all keys are watched, each revision is a change.
+        changed = self.latest if self.workload.keys == ALL_KEYS else self._changed
+        return max([changed, *(watcher.next_revision - 1 for watcher in self._watchers)])
+
+    def _list_behind(self, revision: int) -> dict[Watcher, int]:
+        """Return the watchers that have a member and have not reached a revision, each with the one that it has reached."""
+        awaited = (watcher for watcher in self._watchers if not self.members.down.issuperset(watcher.route))
+        return {watcher: watcher.reached for watcher in awaited if watcher.reached < revision}
 
     def _start_watcher(self, watcher: Watcher) -> None:
         self._watchers.append(watcher)

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import time
 from collections import Counter, deque
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
-from threading import Lock
+from threading import RLock
 from typing import Any
 
 from kubeproof.conformance.run.run import Event, RunWriter
@@ -29,7 +31,7 @@ class Log:
         self.counts: Counter[str] = Counter()
         self._writer = writer
         self._entries: deque[Entry] = deque()
-        self._lock = Lock()
+        self._lock = RLock()
         self._begun = time.monotonic()
 
     def write(self, action: str, actor: str, **args: Any) -> None:
@@ -49,6 +51,12 @@ class Log:
             if not is_kept:
                 self._entries.remove(entry)
             self._flush()
+
+    @contextmanager
+    def lock(self) -> Iterator[None]:
+        """Let no other thread write during the block."""
+        with self._lock:
+            yield
 
     def _append(self, action: str, actor: str, args: dict[str, Any], *, is_tentative: bool) -> Entry:
         with self._lock:

@@ -86,7 +86,10 @@ class Watcher:
                 heard = now
                 is_confirmed |= bool(resp.get("created"))
                 if is_confirmed or not _is_progress(resp):  # etcd's client drops an earlier notification.
-                    self._take(resp)
+                    with self._log.lock():
+                        if self.is_awaited and stop.is_set():  # The others may not get this change any more (`Load.finish`).
+                            return
+                        self._take(resp)
                 if resp.get("canceled"):
                     return
             if (workload.progress is Progress.OFTEN and now >= request_due) or (workload.progress and resp is None):

@@ -26,6 +26,7 @@ STAY_S = 1.0
 WRITES = frozenset(("Put", "DeleteRange", "Txn", "Compact", "LeaseGrant", "LeaseRevoke"))
 """The methods that may change the store."""
 SPARE_KEY = "spare"
+ALL_KEYS = {"key": "\0", "range_end": END}
 
 
 class Requests(Protocol):
@@ -65,8 +66,7 @@ class Workload(NamedTuple):
 
 def make_etcd_workload(server: str, seed: int) -> Workload:
     """Return the workload of a new etcd that nobody else uses. `server` is its version."""
-    keys = {"key": "\0", "range_end": END}
-    return Workload(partial(TimedTraffic, server, seed), keys, 0, Progress.WHEN_IDLE, seed, Traffic.keys, lambda: SPARE_KEY)
+    return Workload(partial(TimedTraffic, server, seed), ALL_KEYS, 0, Progress.WHEN_IDLE, seed, Traffic.keys, lambda: SPARE_KEY)
 
 
 def make_kubernetes_workload(
