@@ -161,6 +161,11 @@ class ControlPlane:
             return self.client.send("POST", SERVICE_ACCOUNTS.path(DEFAULT), {"metadata": {"name": "default"}}).code in (201, 409)
         return False
 
+    def list_pids(self) -> list[int]:
+        """Return the processes of etcd and the API server that have been started."""
+        processes = [*(member.process for member in self.members), self._server and self._server.popen]
+        return [process.pid for process in processes if process]
+
     def stop_server(self) -> None:
         """Kill the API server."""
         if self._server is not None:
@@ -201,11 +206,14 @@ class ControlPlane:
 
 
 @contextmanager
-def start_control_plane(members: int, limits: Limits, flags: Mapping[str, str] | None = None) -> Iterator[ControlPlane]:
+def start_control_plane(
+    members: int, limits: Limits, flags: Mapping[str, str] | None = None, store_flags: Sequence[str] = ()
+) -> Iterator[ControlPlane]:
     """Run a control plane whose etcd has so many members. All its processes end with the block."""
     with ExitStack() as stack:
         guard = stack.enter_context(closing(Guard()))
-        plane = ControlPlane(guard, stack.enter_context(etcd.run_etcd_cluster(ETCD, members, ETCD_FLAGS)), flags or {})
+        store = stack.enter_context(etcd.run_etcd_cluster(ETCD, members, (*ETCD_FLAGS, *store_flags)))
+        plane = ControlPlane(guard, store, flags or {})
         stack.callback(plane.client.pool.close)
         stack.callback(plane.stop_server)
         plane.start_server(limits)

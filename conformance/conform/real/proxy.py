@@ -78,7 +78,7 @@ class Handler(BaseHTTPRequestHandler):
     @contextmanager
     def _forward(self, body: bytes) -> Iterator[BaseHTTPResponse]:
         """Send the request to the API server. The block writes the body of the response."""
-        headers = {name: self.headers[name] for name in FORWARDED_HEADERS if name in self.headers}
+        headers = self._select_headers()
         response = self.server.upstream.urlopen(
             self.command, self.path, body or None, headers, redirect=False, preload_content=False, timeout=Timeout(read=None)
         )
@@ -91,6 +91,9 @@ class Handler(BaseHTTPRequestHandler):
             self.server.streams.discard(response)
             response.close()
             response.release_conn()
+
+    def _select_headers(self) -> dict[str, str]:
+        return {name: self.headers[name] for name in FORWARDED_HEADERS if name in self.headers}
 
     def _copy(self, response: BaseHTTPResponse) -> None:
         while chunk := response.read1(1 << 16):

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 import sys
+import threading
 import time
 import weakref
 from collections.abc import Callable, Collection, Hashable, Iterable
@@ -53,7 +54,7 @@ class ThreadProbe:
         return tuple(map(_read_processor_ns, pids))
 
     def are_asleep(self, pids: Collection[int]) -> bool:
-        """Whether all threads are asleep."""
+        """Whether all threads are asleep, apart from the caller."""
         if self._processes.keys() != {*pids}:
             self._processes = {pid: _Threads(pid, OPEN_MAX // len(pids)) for pid in pids}
         return all(threads.are_asleep() for threads in self._processes.values())
@@ -85,8 +86,9 @@ class _Threads:
         are_current = bool(self._readers)
         for number, read in enumerate(self._readers):
             # The fields follow the name of the program, which may contain parentheses (proc_pid_stat(5)).
-            fields = read().rpartition(b")")[2].split(maxsplit=THREAD_COUNT + 1)
-            if fields and fields[STATE] in (b"R", b"D"):
+            status = read()
+            fields = status.rpartition(b")")[2].split(maxsplit=THREAD_COUNT + 1)
+            if fields and fields[STATE] in (b"R", b"D") and not status.startswith(b"%d " % threading.get_native_id()):
                 self._readers.insert(0, self._readers.pop(number))  # on a busy machine it is often still awake at the next look
                 return False, are_current
             are_current = are_current and bool(fields) and int(fields[THREAD_COUNT]) == len(self._readers)

@@ -6,7 +6,7 @@ else its share of the total on the autoscaler. All of it is reported for the pod
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from kubeproof.conformance.operators.harness.cluster import Cluster
@@ -26,22 +26,24 @@ def list_pod_metrics(request: Request, within: str, cluster: Cluster) -> Respons
     listed = cluster.read(Request("GET", PODS.path(within), request.query))
     if listed.code != 200:
         return listed
-    pods = listed.body["items"]
+    return report_usage(listed.body["items"], lambda kind: list_by_age(cluster, kind, within, {}), cluster.wall.read())
+
+
+def report_usage(pods: Sequence[Object], list_kind: Callable[[str], Sequence[Object]], now: float) -> Response:
+    """Respond with the PodMetrics of some pods. `list_kind` returns the objects of a kind in their namespace."""
     items = []
     for pod in pods:
-        if usage := _measure(pod, pods, cluster):
+        if usage := _measure(pod, pods, list_kind):
             first, *others = pod["spec"]["containers"]
             containers = [{"name": first["name"], "usage": usage}]
             containers += [{"name": other["name"], "usage": dict.fromkeys(usage, "0")} for other in others]
             metadata = {"name": name(pod), "namespace": namespace(pod)}
-            items.append(
-                {"metadata": metadata, "timestamp": timestamp(cluster.wall.read()), "window": "0s", "containers": containers}
-            )
+            items.append({"metadata": metadata, "timestamp": timestamp(now), "window": "0s", "containers": containers})
     return Response(200, {"apiVersion": "metrics.k8s.io/v1beta1", "kind": "PodMetricsList", "metadata": {}, "items": items})
 
 
-def _measure(pod: Object, peers: Sequence[Object], cluster: Cluster) -> dict[str, str]:
-    autoscaler = _find_autoscaler(pod, cluster)
+def _measure(pod: Object, peers: Sequence[Object], list_kind: Callable[[str], Sequence[Object]]) -> dict[str, str]:
+    autoscaler = _find_autoscaler(pod, list_kind)
     usage = {}
     for resource in ("cpu", "memory"):
         with suppress(NoMetric):
@@ -52,10 +54,10 @@ def _measure(pod: Object, peers: Sequence[Object], cluster: Cluster) -> dict[str
     return usage
 
 
-def _find_autoscaler(pod: Object, cluster: Cluster) -> Object | None:
-    for autoscaler in list_by_age(cluster, "HorizontalPodAutoscaler", namespace(pod), {}):
+def _find_autoscaler(pod: Object, list_kind: Callable[[str], Sequence[Object]]) -> Object | None:
+    for autoscaler in list_kind("HorizontalPodAutoscaler"):
         target = autoscaler["spec"]["scaleTargetRef"]
-        for workload in list_by_age(cluster, target["kind"], namespace(pod), {}):
+        for workload in list_kind(target["kind"]):
             if name(workload) == target["name"] and selects(at(workload, "spec", "selector"), labels(pod)):
                 return autoscaler
     return None

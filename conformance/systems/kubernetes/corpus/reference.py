@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
     Answer,
     Case,
     Moments,
+    Object,
     Observation,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.families import (
@@ -61,7 +62,7 @@ SLOW_REQUEST_S, SLOW_REQUESTS_S = 1, 4
 WRITES_MAX = 300
 """Components that send more writes in one step do not come to rest."""
 _OPERATIONS = {"POST": "CREATE", "PUT": "UPDATE", "PATCH": "UPDATE", "DELETE": "DELETE"}
-_FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "refused"})
+FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "refused"})
 
 
 class Chance(NamedTuple):
@@ -84,8 +85,25 @@ def name_write(request: Request) -> str:
 
 
 @cache
-def _find_controllers(family: Family) -> list[Controller]:
+def find_controllers(family: Family) -> list[Controller]:
+    """Return the reference's controllers of a family."""
     return [each for each in (*all_controllers(OPTIONS), ROLE_AGGREGATION) if get_flag_name(each) in family.controllers]
+
+
+def make_settings(release: Release) -> Settings:
+    """Return the settings of the reference's API server."""
+    return Settings(disabled_plugins=DISABLED_PLUGINS, release=release, notes_managers=False)
+
+
+def list_writes(events: Sequence[Event]) -> Iterator[tuple[str, Object, bool]]:
+    """Yield the kind, the object and whether it is gone, for each event of the store about a kind that is compared."""
+    for event in events:
+        is_gone = not event.kv.value
+        stored = event.prev_kv if is_gone else event.kv
+        assert stored is not None
+        value = msgspec.json.decode(stored.value) if stored.value.startswith(b"{") else {}
+        if kind := KINDS.get(value.get("kind", "")):
+            yield kind.name, kind.strategy.served(value), is_gone
 
 
 class ReferenceRun(Alone):
@@ -106,7 +124,7 @@ class ReferenceRun(Alone):
         self.writes: list[str] = []
         self._release, self._chance, self._clock = release, chance, clock
         self._step, self._time = -1, clock[0].start
-        settings = Settings(disabled_plugins=DISABLED_PLUGINS, release=release, notes_managers=False)
+        settings = make_settings(release)
         super().__init__(
             lambda: timestamp(self._time), Random(chance.seed), libraries=LIBRARIES, bootstraps=False, settings=settings
         )
@@ -150,20 +168,13 @@ class ReferenceRun(Alone):
     def after_write(self, events: Sequence[Event]) -> None:
         """Show the session what a watch would."""
         super().after_write(events)
-        for event in events:
-            is_gone = not event.kv.value
-            stored = event.prev_kv if is_gone else event.kv
-            assert stored is not None
-            value = msgspec.json.decode(stored.value) if stored.value.startswith(b"{") else {}
-            if kind := KINDS.get(value.get("kind", "")):
-                self.session.note(kind.name, kind.strategy.served(value), self._time, is_gone=is_gone)
+        for kind, value, is_gone in list_writes(events):
+            self.session.note(kind, value, self._time, is_gone=is_gone)
 
     def _start_components(self) -> None:
         family = self.session.family
         if family.controllers:
-            self._processes.start(
-                CONTROLLER_MANAGER, partial(ControllerManager, _find_controllers(family), release=self._release)
-            )
+            self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, find_controllers(family), release=self._release))
         if family.has_scheduler:
             configuration = Configuration().with_release(self._release)
             choose = Random(self._chance.seed).choice
@@ -182,7 +193,7 @@ class ReferenceRun(Alone):
         if len(self.writes) > WRITES_MAX:
             raise Unrest(f"the components still write after {WRITES_MAX} writes in one step")
         if self.session.refusal and self.session.refusal.what == what:
-            return _FORBIDDEN
+            return FORBIDDEN
         self._spend_time()
         return self.handle(request)
 

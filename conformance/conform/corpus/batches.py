@@ -1,0 +1,88 @@
+"""Decides which cases share a control plane.
+
+Namespaces keep the cases of one family apart. But a controller acts in all namespaces, so two families can share a control plane
+only if neither has objects that concern a component of the other.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from math import ceil
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS
+
+CONCERNS = {
+    "job": {"Job"},
+    "cronjob": {*KINDS},  # Its steps follow the minutes, so it runs alone.
+    "statefulset": {"StatefulSet"},
+    "daemonset": {"DaemonSet", "Node"},
+    "replicaset": {"ReplicaSet", "ReplicationController"},
+    "deployment": {"Deployment"},
+    "endpoints": {"Service", "Endpoints", "Node"},
+    "disruption": {"PodDisruptionBudget"},
+    "collector": {*KINDS},
+    "quota": {"ResourceQuota"},
+    "volumes": {"PersistentVolume", "PersistentVolumeClaim", "Pod"},
+    "taints": {"Node", "Pod"},
+    "nodes": {"Node", "Pod"},
+    "namespaces": {"Namespace"},
+    "accounts": {*KINDS},  # Every case has a namespace.
+    "roles": {"ClusterRole"},
+    "autoscalers": {"HorizontalPodAutoscaler"},
+    "scheduler": {"Node", "Pod"},
+    "scheduler-volumes": {"Node", "Pod", "PersistentVolume", "PersistentVolumeClaim"},
+}
+"""The kinds whose objects make the components of a family act, or change what they do in other namespaces."""
+CASES_MAX = 60
+"""When the components start, they get the work of all cases at the same moment. So much of it takes two or three seconds."""
+WEIGHTS = {"namespaces": 4, "autoscalers": 2}
+"""A case of these families counts as several. The deletion of a namespace takes two requests for each resource."""
+
+
+def can_share(one: str, other: str) -> bool:
+    """Whether the cases of two families may run in one control plane."""
+    return one == other or (CONCERNS[one].isdisjoint(FAMILIES[other].kinds) and CONCERNS[other].isdisjoint(FAMILIES[one].kinds))
+
+
+def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX) -> list[list[Case]]:
+    """Return the cases of each control plane, the longest first. Copies of a case get different ones."""
+    copies = Counter[tuple[str, str]]()
+    rounds = defaultdict[int, list[Case]](list)
+    for case in cases:
+        copies[case.family, case.name] += 1
+        rounds[copies[case.family, case.name]].append(case)
+    batches = [batch for distinct in rounds.values() for group in _group(distinct) for batch in _split(group, cases_max)]
+    return sorted(batches, key=lambda batch: -len(batch[0].steps))
+
+
+def _group(cases: Sequence[Case]) -> list[list[Case]]:
+    """Put each family into the first group with whose families it can share."""
+    groups: list[set[str]] = []
+    for family in dict.fromkeys(case.family for case in cases):
+        for group in groups:
+            if all(can_share(family, member) for member in group):
+                group.add(family)
+                break
+        else:
+            groups.append({family})
+    return [[case for case in cases if case.family in group] for group in groups]
+
+
+def _split(cases: Sequence[Case], cases_max: int) -> Iterator[list[Case]]:
+    """Yield batches of about the same weight. Cases of one length stay together, so that some batches end early."""
+    total = sum(map(_weigh, cases))
+    share = total / ceil(total / cases_max)
+    batch: list[Case] = []
+    for case in sorted(cases, key=lambda case: -len(case.steps)):
+        batch.append(case)
+        if sum(map(_weigh, batch)) >= share:
+            yield batch
+            batch = []
+    if batch:
+        yield batch
+
+
+def _weigh(case: Case) -> int:
+    return WEIGHTS.get(case.family, 1)

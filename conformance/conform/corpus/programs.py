@@ -1,0 +1,61 @@
+"""Says which programs run the cases, and starts the components with the flags that the corpus counts on."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from kubeproof.conformance.conform.components import add_flags
+from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
+from kubeproof.conformance.conform.corpus.traffic import Server
+from kubeproof.conformance.conform.real.control_plane import Process
+from kubeproof.conformance.conform.versions import read_minor
+from kubeproof.conformance.operators.harness.environment import prepare_launch
+from kubeproof.conformance.operators.harness.inputs import Operator
+from kubeproof.conformance.operators.harness.pod import Host
+from kubeproof.conformance.operators.harness.replacement import TAINT_EVICTION
+from kubeproof.conformance.systems.kubernetes.corpus.families import FLAGS
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+from kubeproof.impl.release import Release
+
+INDEXING = "daemonset-controller"
+"""The taint eviction controller needs an index of pods that only others add (findings/generated-plans.md). This one has no other
+effect, since the cases of that family have no DaemonSets."""
+
+
+class Programs(NamedTuple):
+    """The commands of the components. By default, all programs are those of Kubernetes on the PATH.
+
+    With a `reference`, that release of the reference is the API server, and also stands in for a missing controller manager.
+    """
+
+    controller_manager: tuple[str, ...] = (CONTROLLER_MANAGER,)
+    scheduler: tuple[str, ...] = (SCHEDULER,)
+    reference: Release | None = None
+
+    def list_commands(self, components: Collection[str]) -> Iterator[Operator]:
+        """Yield how to start each program that has some of these components. Raises InvalidInput."""
+        controllers = sorted({*components} - {SCHEDULER})
+        if TAINT_EVICTION in controllers:
+            controllers.append(INDEXING)
+        if controllers and self.controller_manager:
+            yield _complete(self.controller_manager, controllers, [f"--{flag}={value}" for flag, value in FLAGS.items()])
+        if SCHEDULER in components:
+            yield _complete(self.scheduler, [SCHEDULER], [])
+
+
+def _complete(command: tuple[str, ...], components: list[str], flags: list[str]) -> Operator:
+    words = [*add_flags(command, components, read_minor(command), is_script=True), *flags, "--leader-elect=false"]
+    if file := find_configuration(command):
+        return Operator((*words, "--config={configuration}"), (), (), configuration=adapt_configuration(file))
+    return Operator((*words,), (), ())
+
+
+def start_program(program: Operator, server: Server) -> Process:
+    """Start a component in a home of its own, from which it can find no other cluster. Call it with `defer_signals`."""
+    home = Path(tempfile.mkdtemp(dir=server.guard.folder))
+    launch = prepare_launch(program, 1, home, Host(), server.url, server.identity, server.token)
+    executable, *arguments = launch.command
+    return Process(server.guard, executable, {}, arguments, env=launch.environment)
