@@ -24,7 +24,7 @@ class CaseMismatch(Mismatch):
         if name and not field:
             expected, seen = (MISSING if value is None else Described("this object") for value in values)
         else:
-            concealed = conceal_both(*values, split_path(field), kind) if name else values
+            concealed = conceal_both(difference.expected, difference.seen, split_path(field), kind) if name else values
             expected, seen = (MISSING if value is None else value for value in concealed)
         place = CheckDetails(case=case.name, step=step, field=difference.place)
         super().__init__(
