@@ -128,7 +128,12 @@ class ReferenceRun(Alone):
         super().__init__(
             lambda: timestamp(self._time), Random(chance.seed), libraries=LIBRARIES, bootstraps=False, settings=settings
         )
-        self._processes = Processes(self._serve, lambda: self._time, rounds_max=WRITES_MAX)
+        self._processes = Processes(self.serve, lambda: self._time, rounds_max=WRITES_MAX)
+
+    @property
+    def time(self) -> float:
+        """The simulated time, in seconds since 1970."""
+        return self._time
 
     def begin(self) -> None:
         """Start the next step."""
@@ -180,7 +185,7 @@ class ReferenceRun(Alone):
             choose = Random(self._chance.seed).choice
             self._processes.start(SCHEDULER, partial(SchedulerProcess, choose, configuration=configuration))
 
-    def _serve(self, request: Request) -> Response:
+    def serve(self, request: Request) -> Response:
         """Answer a request of a component."""
         if request.method == "GET":
             return self.handle(request)
