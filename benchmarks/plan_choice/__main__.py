@@ -11,11 +11,11 @@ from pathlib import Path
 import msgspec
 
 from benchmarks.mutants.statements import ROOT
-from benchmarks.plan_choice.branches import Branches
 from benchmarks.plan_choice.coverage import Candidate
 from benchmarks.plan_choice.selection import keep_settings, select
 from benchmarks.plan_choice.shipping import ship
 from kubeproof.conformance.run.collector import throttle_collector
+from tools.corpus.branches import Branches
 
 MEASURED = ROOT / "build/plan_choice/candidates.ndjson"
 PLANS = ROOT / "conformance/conform/plans"

@@ -16,7 +16,6 @@ from unittest.mock import patch
 
 import msgspec
 
-from benchmarks.plan_choice.branches import Branches
 from benchmarks.plan_choice.coverage import ASSERTION, CLAUSE, FEATURE, SITUATION, Candidate, Goal, Period
 from benchmarks.plan_choice.dependents import Passage, State
 from benchmarks.plan_choice.mistakes import Examiner
@@ -50,6 +49,7 @@ from kubeproof.impl.node.stand_in import Rule
 from kubeproof.impl.release import SUPPORTED
 from kubeproof.impl.scheduler import scheduler
 from kubeproof.impl.scheduler.framework import schedule
+from tools.corpus.branches import Branches
 
 RELEASE = SUPPORTED[0]
 """The oldest release has most of the known bugs. A plan that meets one would wait for the whole patience."""

@@ -13,7 +13,6 @@ from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
-from benchmarks.plan_choice.branches import Branches
 from benchmarks.plan_choice.coverage import BRANCH, CHANGE, FIELD, Goal
 from benchmarks.plan_choice.fields import list_fields, omit
 from kubeproof.conformance.operators.harness.inputs import Step
@@ -28,6 +27,7 @@ from kubeproof.impl.client.view import Index, View
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.framework import PodInfo, Snapshot
+from tools.corpus.branches import Branches
 
 T = TypeVar("T")
 

@@ -10,12 +10,12 @@ import pytest
 
 from benchmarks.mutants.statements import ROOT
 from benchmarks.plan_choice import candidates
-from benchmarks.plan_choice.branches import BRANCHES, Branches
 from benchmarks.plan_choice.coverage import BRANCH, FEATURE, FIELD, SITUATION, Candidate, Goal, Period
 from benchmarks.plan_choice.selection import keep_settings, select
 from benchmarks.plan_choice.situations import SITUATIONS
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.components import list_chosen
+from tools.corpus.branches import BRANCHES, Branches
 
 SOURCE = """
 def fits(pod, free):

@@ -13,8 +13,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any
 
-from benchmarks.mutants.statements import ROOT
-
+ROOT = Path(__file__).resolve().parents[2]
 BRANCHES = "__branches__"
 """The global variable through which a rewritten module reports."""
 ORDERINGS: dict[str, Callable[[Any, Any], bool]] = {"Lt": operator.lt, "LtE": operator.le, "Gt": operator.gt, "GtE": operator.ge}
@@ -25,14 +24,19 @@ LITERALS = (ast.Constant, ast.Dict, ast.List, ast.Tuple, ast.JoinedStr)
 
 
 class Branches:
-    """A *branch* is one outcome of a condition, or the equality of what `<` or its like compare. `names` has their places."""
+    """A *branch* is one outcome of a condition, or the equality of what `<` or its like compare. `names` has their places.
+
+    `pairs` has the outcomes that have directly followed one another.
+    """
 
     def __init__(self) -> None:
         self.names: list[str] = []
         self.taken: set[int] = set()
+        self.pairs: set[tuple[int, int]] = set()
+        self._last = -1
         self._pattern = ""
         self._reversed: int | None = None
-        self._reversals = 0
+        self._reversals_left = 0
 
     def install(self, pattern: str) -> None:
         """Rewrite the modules whose names begin with a regular expression when they are imported."""
@@ -53,26 +57,34 @@ class Branches:
         return compile(ast.fix_missing_locations(tree), path, "exec", dont_inherit=True)
 
     @contextmanager
-    def record(self, reversed_branch: int | None = None) -> Iterator[set[int]]:
+    def record(self, reversed_branch: int | None = None, reversals_max: int = REVERSALS_MAX) -> Iterator[set[int]]:
         """Yield the branches that are taken meanwhile. Wherever the code would take the reversed one, it takes the other."""
         outer = self.taken
         self.taken = set()
         self._reversed = reversed_branch
-        self._reversals = 0
+        self._reversals_left = reversals_max
         try:
             yield self.taken
         finally:
             self.taken = outer
             self._reversed = None
 
+    def forget(self) -> None:
+        """Start again without any branch or pair."""
+        self.taken.clear()
+        self.pairs.clear()
+        self._last = -1
+
     def decide(self, if_false: int, value: object) -> object:
         """Note the outcome of a condition. Reversed, a true value that is no `bool` becomes None, as an ignored field would."""
         branch = if_false + 1 if value else if_false
         self.taken.add(branch)
+        self.pairs.add((self._last, branch))
+        self._last = branch
         if branch != self._reversed:
             return value
-        self._reversals += 1
-        if self._reversals > REVERSALS_MAX:
+        self._reversals_left -= 1
+        if self._reversals_left < 0:
             raise RecursionError
         return None if value and value is not True else not value
 
