@@ -16,7 +16,7 @@ All releases use the API types of 1.37, which has these consequences:
 - Most fields that 1.37 adds are behind feature gates that are off, such as `evictionResponders`, `emptyDir.mode` and a Job's
   `scheduling`. With `--release 1.37` they are dropped, as on a real server, and `manifests` says so. In the other releases they
   are unknown fields. OpenAPI omits them.
-- The other fields that were added after 1.34 are accepted by the API server of all releases.
+- The other fields that were added after 1.34 are accepted by the API server of all releases, unless a behaviour names them.
 - If the table of behaviours says that a release drops a field, the reference drops it even from an object that was stored with
   it, as after a downgrade.
 - Error messages are worded as in 1.36.
@@ -38,13 +38,13 @@ and its hash of a pod template is the same in all releases.
 - 1.35 (API server, scheduler, controllers): Pods have the field `workloadRef`, which 1.35 drops and 1.36 removes; fixes of
   asynchronous preemption; the wording of a StatefulSet's Events.
 - 1.36 (API server): A resize may add `spec.resources`. The scheduler's role may create and delete ResourceClaims.
-- 1.36 (scheduler, controllers): ImageLocality counts image volumes. Queueing hints consider nominated pods. A StatefulSet
-  counts available pods without a delay.
+- 1.36 (scheduler, controllers): ImageLocality counts image volumes. Queueing hints consider nominated pods.
 - 1.37 (API server): The node name in a binding is validated. A CSINode has an empty `status`, with its subresource. An object
   whose namespace has been deleted can still be updated (k/k#140661).
 - 1.37 (scheduler, controllers): ImageLocality weighs an image volume like a container. A Deployment with `Recreate` is synced
   at each deletion of a pod, as in the reference in all releases. The scheduler retries a binding after a transient error
-  (k/k#138855).
+  (k/k#138855). Its report of a failed binding can still mark a bound pod as unscheduled. The changelog lists k/k#139602 as a fix
+  of that, but k/k#140177 has replaced it, and k/k#141060 describes the race as still present.
 
 That list may be incomplete. It comes from the changelogs, and from a comparison of the sources of leader election, roles,
 validation, some scheduler plugins, and the controllers of workloads, nodes, PDBs, namespaces and garbage collection.
@@ -300,6 +300,11 @@ class Behaviour(Enum):
         "pkg/controller/util/consistency",
         gates=tuple(f"StaleControllerConsistency{kind}" for kind in ("DaemonSet", "Job", "ReplicaSet", "StatefulSet")),
     )
+    STATEFUL_AVAILABILITY_TIMED = Row(
+        Release.V1_36,
+        "A StatefulSet is synced when a pod becomes available. Otherwise it checks every `minReadySeconds`.",
+        "pkg/controller/statefulset/stateful_set.go, syncStatefulSet",
+    )
     SUSPENSION_CLEARS_START_TIME = Row(
         Release.V1_36,
         "A Job loses its `status.startTime` when it is suspended.",
@@ -326,6 +331,11 @@ class Behaviour(Enum):
         Release.V1_37,
         "A CronJob lists a Job as active that it created before a crash or a failed write.",
         "k/k#136920",
+    )
+    JOB_OWNERS_VERIFIED = Row(
+        Release.V1_37,
+        "A CronJob's Jobs name its kind and uid. Otherwise it counts and deletes the Jobs of any owner that has its name.",
+        "k/k#133313",
     )
     NODE_LEASES_CONFIRMED = Row(
         Release.V1_37,
@@ -357,6 +367,16 @@ class Behaviour(Enum):
         "A pod that waits before its binding, as for a volume, gets `status.nominatedNodeName`.",
         "pkg/features/kube_features.go",
         gates=("NominatedNodeNameForExpectation",),
+    )
+    TERMINATING_ASSUMED_PODS_FORGOTTEN = Row(
+        Release.V1_35,
+        "A pod that starts to terminate while it waits for its binding frees its node. Otherwise it does when the binding fails.",
+        "pkg/scheduler/eventhandlers.go, handleAssumedPodDeletion",
+    )
+    TERMINATING_VICTIMS_SKIPPED = Row(
+        Release.V1_35,
+        "Preemption sends no request for a victim that is terminating already. Otherwise it marks and deletes that one, too.",
+        "pkg/scheduler/framework/preemption, prepareCandidateAsync",
     )
     BALANCE_SCORES_CHANGE = Row(
         Release.V1_36,
@@ -507,6 +527,17 @@ class Behaviour(Enum):
         "pkg/apis/core/validation/validation.go, ValidatePodResize",
         gates=("InPlacePodLevelResourcesVerticalScaling",),
     )
+    POD_CHANGES_CHECKED_WITH_NODE = Row(
+        Release.V1_36,
+        "A resize is forbidden if the pod's node is missing, is too small, or does not declare a feature that it needs.",
+        "pkg/kubeapiserver/options/plugins.go, PodResizeValidator and NodeDeclaredFeatureValidator; 1.35 was not compared",
+    )
+    DEVICES_IN_POD_STATUS = Row(
+        Release.V1_36,
+        "The status of a pod keeps its `extendedResourceClaimStatus`, and the `allocatedResourcesStatus` of its containers.",
+        "pkg/api/pod/util.go, dropDisabledPodStatusFields",
+        gates=("DRAExtendedResource", "ResourceHealthStatus"),
+    )
     MUTATING_POLICIES = Row(
         Release.V1_36,
         "MutatingAdmissionPolicies and their bindings can be created.",
@@ -554,7 +585,7 @@ RELEASED_BUGS = frozenset(
         *("failed_creations_stay_counted", "last_finalizer_removes_successor", "deletion_ignores_new_finalizer"),
         # The controllers.
         *("released_pods_deleted", "past_readiness_trusted", "remaining_pods_denied", "unseen_renewals_missing"),
-        *("pods_marked_once", "unseen_taints_stay", "unit_rate_lost", "outage_leaves_taint"),
+        *("pods_marked_once", "unseen_taints_stay", "unit_rate_lost", "outage_leaves_taint", "evictions_abandoned"),
         # The cloud controllers.
         *("new_instances_missing", "nodes_deleted_by_name", "unseen_nodes_without_routes"),
         # The scheduler and its plugins.

@@ -75,8 +75,7 @@ The reference lacks these bugs of Kubernetes, which findings/ describes:
   account.
 - The garbage collector notices if an owner was replaced by one of the same name while its watch had expired. The real one in
   1.34.3 does not, and keeps the old owner's dependents until the next leader starts.
-- Taint eviction, the volume binder and the check of node health retry errors with a backoff. Kubernetes gives up an eviction
-  after five attempts, and in the other two cases waits for the next period.
+- The volume binder and the check of node health retry errors with a backoff. Kubernetes waits for the next period.
 """
 
 from kubeproof.impl.client.controller import Controller

@@ -108,6 +108,11 @@ class Bugs:
         "safety",
         "Pods are evicted for a taint that is still in the controller's cache, though it has been removed.",
     )
+    evictions_abandoned: bool = bug(
+        "k/k#140639",
+        "liveness",
+        "An eviction is given up after five failed attempts, which are 10 ms apart: the pod stays on its tainted node.",
+    )
     evicted_pods_forgotten: bool = bug(
         "k/k#30972",
         "safety",

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 from functools import partial
+from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, sent_unless_gone
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, PODS, Object, get
 from kubeproof.impl.client.view import Key, View, by_node, key_of
 from kubeproof.impl.controllers.bugs import Bugs
@@ -17,9 +18,19 @@ from kubeproof.impl.controllers.disruptions import end_pod
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.node_taints import taints_of
 from kubeproof.impl.controllers.pods import condition
+from kubeproof.impl.release import Release
 
 REASON = "DeletionByTaintManager"
 MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not for longer."
+ATTEMPTS = 5
+RETRY_S = 0.01
+
+
+class Timer(NamedTuple):
+    """When a pod is to be evicted, and how many attempts have failed since."""
+
+    due: float
+    failures: int = 0
 
 
 def taint_eviction(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
@@ -42,41 +53,66 @@ def _pods(view: View, change: Change) -> Iterable[Key]:
     return [key_of(each) for each in view.select(PODS, by_node, key_of(change.value).name)] if old != new else ()
 
 
-def _reconcile(bugs: Bugs, fixes: Fixes, view: View, due: float | None, key: Key, now: float) -> Step:
-    """Delete a pod when its time has come. `due` stays the same until it tolerates all taints for ever, or there are none."""
+def _reconcile(bugs: Bugs, fixes: Fixes, view: View, timer: Timer | None, key: Key, now: float) -> Step:
+    """Delete a pod when its time has come."""
     pod = view.get(PODS, key)
-    node = view.get(NODES, ("", pod["spec"].get("nodeName") or "")) if pod else None
-    if pod is None or node is None:
+    if pod is None or not pod["spec"].get("nodeName"):
         return None
-    tolerated_s = tolerance_s(pod, node)
-    if tolerated_s is None:
+    # The deletion of a node cancels no timer (handleNodeUpdate).
+    if node := view.get(NODES, ("", pod["spec"]["nodeName"])):
+        tolerated_s = tolerance_s(pod, node)
+        if tolerated_s is None:
+            return None
+        # A timer keeps its time while the pod has a toleration for each taint, however short that is (processPodOnNode).
+        if timer is None:
+            timer = Timer(now + tolerated_s)
+        elif not all(_find_toleration(pod, taint) for taint in taints_of(node, "NoExecute")):
+            timer = timer._replace(due=now)
+    if timer is None:
         return None
-    due = now if not tolerated_s else now + tolerated_s if due is None else due
-    if now < due:
-        return Next(due, due - now)
-    if not bugs.unseen_taints_stay and not (yield from _is_tainted(pod, node)):
-        return None
+    if now < timer.due:
+        return Next(timer, timer.due - now)
+    try:
+        yield from _evict(bugs, fixes, view.release, pod, now)
+    except Failed:
+        if not bugs.evictions_abandoned:
+            raise
+        # After the last attempt the timer is dropped, so a later change starts the whole toleration again (deletePodHandler).
+        if timer.failures + 1 < ATTEMPTS:
+            return Next(Timer(timer.due, timer.failures + 1), RETRY_S)
+    return None
+
+
+def _evict(bugs: Bugs, fixes: Fixes, release: Release, pod: Object, now: float) -> Work:
+    """Make one attempt to mark and delete a pod. Raises Failed."""
+    if not bugs.unseen_taints_stay and not (yield from _is_tainted(pod)):
+        return
     # The timer has only the name, so it evicts a successor that is not cached yet (addConditionAndDeletePod).
-    latest = yield from sent_unless_gone(get(PODS.path(*key)))
+    latest = yield from sent_unless_gone(get(PODS.path(*key_of(pod))))
     if latest is None or (fixes.deletes_with_uid and latest["metadata"]["uid"] != pod["metadata"]["uid"]):
-        return None
+        return
     marked = condition(latest, "DisruptionTarget") or {}
     # UpdatePodCondition does not compare observedGeneration.
     is_marked = marked.get("status") == "True" and marked.get("reason") == REASON
     reason = "" if is_marked else REASON
-    yield from end_pod(view.release, fixes, latest, now, reason, MESSAGE, is_forced=bugs.evicted_pods_forgotten)
-    return None
+    yield from end_pod(release, fixes, latest, now, reason, MESSAGE, is_forced=bugs.evicted_pods_forgotten)
 
 
 def tolerance_s(pod: Object, node: Object) -> float | None:
     """For how long a pod tolerates the taints of its node: None for ever."""
     times = []
     for taint in taints_of(node, "NoExecute"):
-        matching = [each for each in pod["spec"].get("tolerations") or () if tolerates(each, taint)]
-        if not matching:
+        toleration = _find_toleration(pod, taint)
+        if toleration is None:
             return 0
-        times += [max(0, each["tolerationSeconds"]) for each in matching[:1] if each.get("tolerationSeconds") is not None]
+        if toleration.get("tolerationSeconds") is not None:
+            times.append(max(0, toleration["tolerationSeconds"]))
     return min(times, default=None)
+
+
+def _find_toleration(pod: Object, taint: Object) -> Object | None:
+    """Only the first toleration of a taint counts (GetMatchingTolerations)."""
+    return next((each for each in pod["spec"].get("tolerations") or () if tolerates(each, taint)), None)
 
 
 def tolerates(toleration: Object, taint: Object) -> bool:
@@ -86,7 +122,7 @@ def tolerates(toleration: Object, taint: Object) -> bool:
     return toleration.get("operator") == "Exists" or toleration.get("value", "") == taint.get("value", "")
 
 
-def _is_tainted(pod: Object, node: Object) -> Generator[Request, Response, bool]:
+def _is_tainted(pod: Object) -> Generator[Request, Response, bool]:
     """Whether the node still has taints that the pod does not tolerate for ever. The view may be late."""
-    found = yield from sent_unless_gone(get(NODES.path("", node["metadata"]["name"])))
+    found = yield from sent_unless_gone(get(NODES.path("", pod["spec"]["nodeName"])))
     return found is not None and tolerance_s(pod, found) is not None

@@ -3,4 +3,4 @@ system: scripted
 options: {script: changing-taints}
 expected: holds
 distinct:
-  - {size: {}, states: 14, since: 1.34}
+  - {size: {}, states: 15, since: 1.34}

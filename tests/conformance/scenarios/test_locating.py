@@ -47,7 +47,7 @@ def get_code(result: Result) -> list[CodePlace]:
 
 def test_a_rejected_step_comes_before_the_count_and_names_its_object_guard_and_line(plant: Plant) -> None:
     file = "impl/controllers/taint_eviction.py"
-    plant(Mutation.of(file, "return None", "return Next(due)", near=53))
+    plant(Mutation.of(file, "return None", "return Next(timer)", near=65))
     result = verify("scripted/scripted-lost-nodes")
     assert "states at this size" not in result.message
     assert "p = Pod web" in result.message

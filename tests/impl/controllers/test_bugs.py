@@ -299,6 +299,14 @@ def evicted_pods_stay_until_their_kubelet_has_ended_them(bugs: Bugs) -> bool:
     return world.find(f"{ALL_PODS}/p") is not None
 
 
+def evictions_outlast_errors(bugs: Bugs) -> bool:
+    world = with_node(World(taint_eviction(bugs)))
+    world.fail("DELETE", 5)
+    world.patch("/api/v1/nodes/n", {"spec": {"taints": [{"key": "x", "effect": "NoExecute"}]}})
+    world.pass_time(10)
+    return "deletionTimestamp" in world.get(f"{ALL_PODS}/p")["metadata"]
+
+
 def nodes_have_their_own_ranges(bugs: Bugs) -> bool:
     controller = node_ipam(DEFAULT._replace(cluster_cidr="10.0.0.0/16"), bugs)
     world, view = World(), View()
@@ -346,6 +354,7 @@ PROMISES: dict[str, Callable[[Bugs], bool]] = {
     "unseen_renewals_missing": nodes_that_renew_are_alive,
     "pods_marked_once": pods_of_silent_nodes_are_not_ready,
     "unseen_taints_stay": evictions_have_a_reason,
+    "evictions_abandoned": evictions_outlast_errors,
     "evicted_pods_forgotten": evicted_pods_stay_until_their_kubelet_has_ended_them,
     "unit_rate_lost": evictions_go_on_after_an_outage,
     "outage_leaves_taint": an_outage_evicts_nobody,

@@ -6,9 +6,12 @@ from typing import Any
 
 import pytest
 
+from kubeproof.impl.client.manager import RESYNC_S
 from kubeproof.impl.controllers.bugs import AS_RELEASED
-from kubeproof.impl.controllers.taint_eviction import taint_eviction, tolerance_s
+from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction, tolerance_s
 from tests.impl.controllers.nodes import MERGE, NODES, PODS, Nodes
+from tests.impl.controllers.world import World
 from tests.impl.syncs import (
     NOW,
     holds,
@@ -49,15 +52,18 @@ def test_evictions_can_be_called_off() -> None:
 TAINTED = make_node(spec={"taints": [{"key": "x", "effect": "NoExecute"}]})
 EVICTION = ["PATCH pods/web/status", "DELETE pods/web"]
 PATIENT = make_pod(spec={"tolerations": [{"operator": "Exists", "tolerationSeconds": 30}]})
+IMPATIENT = make_pod(spec={"tolerations": [{"operator": "Exists", "tolerationSeconds": 0}]})
 
 
 @pytest.mark.parametrize(
     ("pod", "options", "writes", "after_s"),
     [
-        (make_pod(), {"memory": NOW + 9}, EVICTION, None),
+        (make_pod(), {"memory": Timer(NOW + 9)}, EVICTION, None),
         (PATIENT, {}, [], 30),
-        (PATIENT, {"memory": NOW + 9}, [], 9),
-        (PATIENT, {"memory": NOW}, EVICTION, None),
+        (PATIENT, {"memory": Timer(NOW + 9)}, [], 9),
+        (PATIENT, {"memory": Timer(NOW)}, EVICTION, None),
+        (IMPATIENT, {}, EVICTION, None),
+        (IMPATIENT, {"memory": Timer(NOW + 9)}, [], 9),
         (make_pod(state="unbound"), {}, [], None),
         (make_pod(state="deleted"), {}, EVICTION, None),
         (make_pod(status=holds("DisruptionTarget", reason="DeletionByTaintManager")), {}, EVICTION[1:], None),
@@ -75,3 +81,42 @@ def test_only_a_new_status_changes_the_time_of_a_mark(status):
     pod = make_pod(status=holds("DisruptionTarget", status, reason="TerminationByKubelet"))
     [patch] = sync(taint_eviction(AS_RELEASED), TAINTED, pod).select("PATCH")
     assert ("lastTransitionTime" in patch["status"]["conditions"][0]) == (status == "False")
+
+
+@pytest.mark.parametrize(("timer", "writes"), [(None, []), (Timer(NOW), EVICTION)])
+def test_the_deletion_of_a_node_cancels_no_timer(timer, writes):
+    assert sync(taint_eviction(AS_RELEASED), PATIENT, memory=timer).writes == writes
+
+
+def set_taints(world, keys):
+    world.do("PATCH", f"{NODES}/n", {"spec": {"taints": [{"key": key, "effect": "NoExecute"} for key in keys]}}, **MERGE)
+
+
+def fail_evictions(times):
+    """Return a cluster in which so many deletions of a pod have failed after its toleration of six seconds."""
+    world = World(taint_eviction(AS_RELEASED))
+    world.create("n", NODES)
+    tolerations = [{"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 6}]
+    world.create("p", PODS, spec={"containers": [{"name": "c", "image": "i"}], "nodeName": "n", "tolerations": tolerations})
+    world.fail("DELETE", times)
+    set_taints(world, "x")
+    world.pass_time(6.05)
+    return world
+
+
+def is_evicted(world):
+    return is_deleted(world.get(f"{PODS}/p"))
+
+
+def test_the_fifth_attempt_of_an_eviction_comes_after_40_ms():
+    assert is_evicted(fail_evictions(4))
+
+
+def test_an_abandoned_eviction_outlasts_resyncs_and_starts_anew_with_another_taint():
+    world = fail_evictions(5)
+    world.pass_time(2 * RESYNC_S)
+    set_taints(world, "xy")
+    world.pass_time(5)
+    assert not is_evicted(world)
+    world.pass_time(1)
+    assert is_evicted(world)

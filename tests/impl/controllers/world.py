@@ -69,6 +69,16 @@ class World(Client):
         """Call a function just before the next request with this method arrives. A Response that it returns is the response."""
         self._interruptions[method] = interruption
 
+    def fail(self, method: str, times: int) -> None:
+        """Let so many of the next requests with this method fail."""
+
+        def refuse() -> Response:
+            self.fail(method, times - 1)
+            return Response(500, {"message": "the request has timed out"})
+
+        if times:
+            self.before(method, refuse)
+
     def _handle(self, request: Request) -> Response:
         if "watch" not in request.query:
             self.requests.append(request)

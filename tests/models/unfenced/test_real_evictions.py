@@ -2,13 +2,15 @@
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted, taints
+from kubeproof.conformance.systems.kubernetes.objects.fields import condition, is_deleted, taints
 from kubeproof.impl.client.requests import NODES, PODS
+from tests.sampling import sample
 from tests.timing import wait_until
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 CONTROLLERS = "nodelifecycle,taint-eviction-controller"
+"""The second one finds the pods of a node by an index that only the first one adds."""
 FLAGS = {"node-monitor-grace-period": "1h", "node-monitor-period": "1s", "min-resync-period": "1s"}
 
 
@@ -86,19 +88,30 @@ def test_a_ready_node_in_a_new_zone_does_not_resume_the_tainting_of_a_large_zone
     wait_until(lambda: count_tainted() > before, every_s=0.5)
 
 
-def test_a_further_taint_does_not_shorten_a_timer(cluster):
+@pytest.mark.parametrize("shorter_s", sample([1, 0], quick=[0]))
+def test_a_further_taint_does_not_shorten_a_timer(cluster, shorter_s):
     """The hazard of the script second-taint with `lags`. A pod that comes after both taints is evicted in time."""
     tolerations = [
         {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": limit_s}
-        for key, limit_s in (("x", 3600), ("y", 1))
+        for key, limit_s in (("x", 3600), ("y", shorter_s))
     ]
     both = [{"key": key, "effect": "NoExecute"} for key in "xy"]
     cluster.create_node("a", taints=both[:1])
     cluster.create_pod("early", nodeName="a", tolerations=tolerations)
-    manager = cluster.elect("taint-eviction-controller")
+    manager = cluster.elect(CONTROLLERS, FLAGS)
     manager.settle(1)
     cluster.patch(NODES, "a", spec={"taints": both})
     manager.settle(1)
     cluster.create_pod("web", nodeName="a", tolerations=tolerations)
     wait_for_eviction(cluster)
     assert not is_deleted(cluster.get(PODS, "early"))
+
+
+def test_the_deletion_of_a_node_cancels_no_timer(cluster, leader):
+    toleration = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 3}
+    cluster.patch(PODS, "web", spec={"tolerations": [toleration]})
+    cluster.patch(NODES, "lost", spec={"taints": [{"key": "x", "effect": "NoExecute"}]})
+    leader.settle()
+    cluster.remove(NODES, "lost")
+    wait_for_eviction(cluster)
+    assert condition(cluster.get(PODS, "web"), "DisruptionTarget")["reason"] == "DeletionByTaintManager"

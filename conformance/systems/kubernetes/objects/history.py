@@ -75,6 +75,8 @@ class History:
     flags: Flags = field(default_factory=Flags)
     tainted_at: dict[str, float] = field(default_factory=dict)
     """Since when a cache may have had each node with a NoExecute taint. A node that was created with one is omitted."""
+    last_taints: dict[str, list[Object]] = field(default_factory=dict)
+    """The NoExecute taints that each node had at its removal, if it had any."""
     account_removed_at: dict[Key, float] = field(default_factory=dict)
     """When a ServiceAccount of each name was last removed."""
     headroom: dict[str, Amounts] = field(default_factory=dict)
@@ -142,9 +144,12 @@ class History:
 
     def _note_taints(self, write: Write) -> None:
         node = name(write.value)
-        if write.new is None:
+        if write.new is None and (last := taints(write.old, "NoExecute")):
+            self.last_taints[node] = last
+        elif write.old is None or write.new is None:
             self.tainted_at.pop(node, None)
-        elif write.old and taints(write.new, "NoExecute"):
+            self.last_taints.pop(node, None)
+        elif taints(write.new, "NoExecute"):
             cached = iter_versions_since(self.store.latest["nodes"].get(("", node)), self.observed)
             if not any(taints(value, "NoExecute") for value in (write.old, *[version.write.new for version in cached])):
                 self.tainted_at[node] = write.time
@@ -161,6 +166,7 @@ class History:
         """Return an independent copy of the history, in which `parts` replace the fields with the same names."""
         other = replace(self, count=0, store=Store(), tainted_at={}, headroom=dict(self.headroom), _versions=deque(), **parts)
         other.account_removed_at = {}
+        other.last_taints = {}
         for write in self.writes:
             other.add(write)
         return other

@@ -247,9 +247,10 @@ def evicted_for_a_taint(write: Write, history: History) -> Check:
 
 def _check_eviction(node: str, pods: list[Object], history: History) -> Check:
     """Expect that one of the versions of a pod no longer tolerates the taints of its node."""
-    tolerated_s = min(
-        compute_toleration_s(pod, state.get("nodes", node)) for state in history.iter_fresh_states("nodes") for pod in pods
-    )
+    # The removal of a node cancels no timer (pkg/controller/tainteviction, handleNodeUpdate).
+    removed = {"spec": {"taints": history.last_taints.get(node, [])}}
+    versions = [state.get("nodes", node) or removed for state in history.iter_fresh_states("nodes")]
+    tolerated_s = min(compute_toleration_s(pod, version) for version in versions for pod in pods)
     if tolerated_s == inf:
         return Mismatch(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
     # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).

@@ -50,7 +50,7 @@ from kubeproof.impl.controllers.root_certificates import root_certificates
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.controllers.slices import SERVICE_NAME
 from kubeproof.impl.controllers.stateful_set import stateful_set
-from kubeproof.impl.controllers.taint_eviction import taint_eviction
+from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction
 from kubeproof.impl.controllers.ties import Pick, first
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 from kubeproof.impl.controllers.volume_binder import volume_binder
@@ -151,7 +151,7 @@ SUBJECTS = (
     _describe(root_certificates(DEFAULT), "namespaces")._replace(find_owners=_find_namespace, ignored=frozenset({"data"})),
     # The labels that it copies are deprecated.
     _describe(NODE_CONDITIONS, "nodes")._replace(ignored=frozenset({"labels"})),
-    _describe(taint_eviction(AS_RELEASED), "pods")._replace(recall=lambda _pod: -inf),
+    _describe(taint_eviction(AS_RELEASED), "pods")._replace(recall=lambda _pod: Timer(-inf)),
     # Its period is longer than a rest.
     _describe(pod_garbage_collector(DEFAULT), "pods")._replace(
         recall=lambda pod: ((node_of(pod), -inf),), is_converging=lambda _pod: False

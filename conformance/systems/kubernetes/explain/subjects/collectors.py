@@ -19,7 +19,7 @@ from kubeproof.impl.controllers.kinds import BY_NAME, STORED
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.taint_eviction import taint_eviction
+from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
 GARBAGE_COLLECTOR = garbage_collector(AS_RELEASED)
@@ -59,7 +59,7 @@ def _start_eviction(attempt: Attempt) -> Steps:
     if _resumes_eviction(attempt):
         yield delete_by_name(PODS.path(*attempt.key))
     elif attempt.calls:
-        yield from attempt.reconcile(TAINT_EVICTION, attempt.now)
+        yield from attempt.reconcile(TAINT_EVICTION, Timer(attempt.now))
     elif (pod := attempt.view.get(PODS, attempt.key)) and not is_deleted(pod):
         yield from attempt.reconcile(TAINT_EVICTION)
 

@@ -210,9 +210,9 @@ def changing_taints() -> Script:
     setup = [ACCOUNT, node("a"), node("b"), *(pod(name, nodeName=name, tolerations=tolerations[:2]) for name in "ab")]
     actions = [
         *(together(taint("a", "NoExecute", "x"), taint("b", "NoExecute", "x")), Wait(15)),
-        *(together(taint("a", "NoExecute", "y"), patch(PODS, "b", spec={"tolerations": tolerations})), Converge(10)),
+        *(together(taint("a", "NoExecute", "y"), patch(PODS, "b", spec={"tolerations": tolerations})), Wait(10), Converge()),
     ]
-    return Script(EVICTION_RULES, setup, actions, [taint_eviction(AS_RELEASED)])
+    return Script(EVICTION_RULES, setup, actions, [taint_eviction(AS_RELEASED)], disturbed=["pods/status"])
 
 
 def stranded_pods() -> Script:

@@ -195,10 +195,11 @@ def test_either_family_may_get_its_slice_first():
 @pytest.mark.parametrize(("pause_s", "is_explained"), [(3, True), (8, False)])
 def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, is_explained):
     setup = [ACCOUNT, node("a"), *[pod(name, {}, nodeName="a") for name in "pqrs"]]
-    actions = [patch(NODES, "a", spec={"taints": [{"key": "broken", "effect": "NoExecute"}]}), Converge(1)]
+    actions = [patch(NODES, "a", spec={"taints": taints}) for taints in ([{"key": "broken", "effect": "NoExecute"}], None)]
     calls = deepcopy(record_calls(Script((), setup, actions, [taint_eviction(AS_RELEASED)])))
-    tainting = [call for call in calls if call.resource == NODES][-1]
-    removal = replace(tainting, body={}, method="DELETE", response=None, began=tainting.ended + 1, ended=tainting.ended + 1.1)
+    *_, tainting, untainting = [call for call in calls if call.resource == NODES]
+    calls.remove(untainting)
+    removal = replace(untainting, began=tainting.ended + 1, ended=tainting.ended + 1.1)
     for number, call in enumerate(calls[calls.index(tainting) + 1 :], 1):
         call.began += number * pause_s
         call.ended += number * pause_s

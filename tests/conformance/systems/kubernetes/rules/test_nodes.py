@@ -65,6 +65,19 @@ def test_only_a_stale_cache_justifies_an_eviction_for_a_removed_taint(ago_s, is_
     assert bool(nodes.evicted_for_a_taint.holds(write, history)) is is_kept
 
 
+@pytest.mark.parametrize(
+    ("taints", "tolerated_s", "is_kept"), [([UNREACHABLE], 60, True), ([UNREACHABLE], 61, False), ([], 0, False)]
+)
+def test_a_timer_outlasts_the_removal_of_its_node(taints, tolerated_s, is_kept):
+    web = pod(tolerations=[{"operator": "Exists", "tolerationSeconds": tolerated_s}])
+    history = history_of(node(), web)
+    put(history, node(taints=taints), ago_s=60)
+    history.add(Write("alice", "nodes", node(taints=taints), None, time=NOW - 30))
+    put(history, make("Secret", "later"), ago_s=10)
+    write = put(history, changed(web, metadata=TERMINATING), nodes.NODE_CONTROLLER, 0)
+    assert bool(nodes.evicted_for_a_taint.holds(write, history)) is is_kept
+
+
 @pytest.mark.parametrize(("key", "is_kept"), [("maintenance", True), (UNREACHABLE["key"], False)])
 def test_only_an_administrator_evicts_pods_in_an_outage(key, is_kept):
     history = history_of(node(ready="Unknown", taints=[UNREACHABLE | {"key": key}]), pod())

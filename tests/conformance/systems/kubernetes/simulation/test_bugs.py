@@ -24,6 +24,7 @@ EXPLORED = {
     "daemons_ignore_taints": "controller-ignored-taint",
     "ended_pods_published": "controller-ended-endpoint",
     "evicted_pods_healthy": "controller-allowance-restored",
+    "evictions_abandoned": "node-abandoned-eviction",
     "old_pods_not_awaited": "controller-early-recreation",
     "unavailable_rounded_up": "controller-only-pod-deleted",
     "unhealthy_pods_kept": "controller-blocked-rollback",
