@@ -55,6 +55,22 @@ def test_a_pod_that_fits_nowhere_says_why_and_waits() -> None:
     assert world.places() == {"old": "a", "new": "b"}
 
 
+def test_a_late_report_of_a_failed_binding_marks_a_bound_pod_as_unscheduled() -> None:
+    """The patch of the status names no version (kubernetes#139602)."""
+    world = World(AS_RELEASED)
+    world.add_node("a")
+    world.add_pod("new")
+    world.see()
+    world.schedule()
+    [report] = world.scheduler.receive(world.calls.pop().number, Response(500, {"message": "timeout"}), world.now)
+    world.wait(2)
+    world.settle()
+    assert (world.places(), condition(world, "new")["status"]) == ({"new": "a"}, "True")
+    world.calls.append(report)
+    world.settle()
+    assert (world.places(), condition(world, "new")["status"]) == ({"new": "a"}, "False")
+
+
 def test_preemption() -> None:
     world = a_full_node()
     world.add_pod("new", priorityClassName="high")

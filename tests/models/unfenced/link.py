@@ -28,6 +28,7 @@ RESOURCES = (
     requests.STATEFUL_SETS,
     requests.DAEMON_SETS,
     requests.CONTROLLER_REVISIONS,
+    requests.CRON_JOBS,
     requests.JOBS,
     requests.PODS,
     requests.PERSISTENT_VOLUME_CLAIMS,

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, name
 from kubeproof.impl.client.requests import PODS
 from tests.models.unfenced.user import is_active
 from tests.sampling import sample
@@ -118,3 +118,18 @@ def test_an_assumed_pod_that_is_replaced_under_its_name_keeps_its_room_until_the
         leader.kill()
         cluster.elect("scheduler")
     wait_until(lambda: list_bound(cluster.list_objects(PODS)), every_s=0.2)
+
+
+def test_a_late_report_of_a_failed_binding_marks_a_bound_pod_as_unscheduled(cluster):
+    """The patch of the status names no version (kubernetes#139602)."""
+    cluster.create_node("a")
+    leader = cluster.elect("scheduler")
+    binding = leader.hold_request("POST", "/binding$")
+    report = leader.hold_request("PATCH", "/pods/web/status$")
+    cluster.create_pod("web")
+    binding.time_out()
+    report.wait()
+    wait_until(lambda: list_bound(cluster.list_objects(PODS)), every_s=0.2)
+    report.apply()
+    leader.settle()
+    assert condition(cluster.get(PODS, "web"), "PodScheduled")["status"] == "False"
