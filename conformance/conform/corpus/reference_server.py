@@ -66,10 +66,9 @@ class ReferenceServer:
         self._call(lambda: None)
 
     def start_components(self) -> None:
-        """Start the reference's controllers."""
+        """Have the reference's controllers start when a program does, and do their first work before it reads anything."""
         if self._controllers:
-            start = partial(ControllerManager, self._controllers, release=self._release)
-            self._call(partial(self._components.start, CONTROLLER_MANAGER, start))
+            self.handler.before_next_request = self._start_controllers
 
     def stop_components(self) -> None:
         """Stop the reference's controllers."""
@@ -79,6 +78,10 @@ class ReferenceServer:
         """Run beside the HTTP server, for as long as that does."""
         self.loop.set_result(asyncio.get_running_loop())
         await self._components.run()
+
+    def _start_controllers(self) -> None:
+        self._components.start(CONTROLLER_MANAGER, partial(ControllerManager, self._controllers, release=self._release))
+        self._components.converge()
 
     def _call(self, function: Callable[[], Value]) -> Value:
         """Call a function in the server's thread."""
@@ -125,6 +128,7 @@ class _Handler(Handler):
     """Shows the requests of the components to the traffic first. `read` is for those of the user."""
 
     def __init__(self, traffic: Traffic, release: Release) -> None:
+        self.before_next_request: Callable[[], None] | None = None
         self._traffic = traffic
         clock = Clock(read_timestamp)
         recording = Recording(None, run_events.Options(seed=0, time=clock.time))
@@ -138,5 +142,8 @@ class _Handler(Handler):
         return (0, response) if response else super().handle(request)
 
     async def respond(self, request: Request) -> tuple[int, Response]:
+        if self.before_next_request:
+            self.before_next_request()
+            self.before_next_request = None
         response = self._traffic.intercept(request, self.read)
         return (0, response) if response else await super().respond(request)

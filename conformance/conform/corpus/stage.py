@@ -141,22 +141,26 @@ class Stage:
         self._server.stop_components()
 
     def _start_components(self, tenants: Sequence[Tenant]) -> None:
-        """Wait until they work, which they do as soon as the last of their informers watches."""
-        traffic = self._traffic
-        launched = time.time()
+        """The controllers come first, as on the reference. Otherwise the scheduler would race with the binder of volumes."""
         for tenant in tenants:
             tenant.ready = inf
-        with defer_signals():
-            self._processes.extend(start_program(program, self._server) for program in self._programs)
         self._server.start_components()
-        if not self._wait(lambda: traffic.last_watch > launched, START_MAX_S):
-            raise Inconclusive(f"no component has opened a watch within {START_MAX_S} s")
-        self._require_calm(lambda: traffic.last_watch + STARTED_S)
-        self._up = traffic.last_watch
+        for program in self._programs:
+            self._start_program(program)
+        self._up = self._traffic.last_watch
         for tenant in tenants:
             tenant.ready = self._up
             if tenant.first_write < self._up - EARLY_S:
                 self._spoil(tenant, "the start of the components has taken too long")
+
+    def _start_program(self, program: Operator) -> None:
+        """Wait until it works, which it does as soon as the last of its informers watches."""
+        launched = time.time()
+        with defer_signals():
+            self._processes.append(start_program(program, self._server))
+        if not self._wait(lambda: self._traffic.last_watch > launched, START_MAX_S):
+            raise Inconclusive(f"{program.command[0]} has opened no watch within {START_MAX_S} s")
+        self._require_calm(lambda: self._traffic.last_watch + STARTED_S)
 
     def _act(self, tenant: Tenant, step: int) -> None:
         session = tenant.session

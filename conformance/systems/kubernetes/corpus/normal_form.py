@@ -59,6 +59,11 @@ def encode(value: Any) -> str:
     return msgspec.json.encode(value, order="sorted").decode()
 
 
+def differ_only_in_omitted(one: Object, other: Object) -> bool:
+    """Whether two versions of an object are equal in all fields that are compared."""
+    return bool(_tidy(one, frozenset()) == _tidy(other, frozenset()))
+
+
 class Placeholders:
     """What the placeholders stand for in one run. Its owner appends the second at which each step starts to `starts`."""
 

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
     Refuse,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS, Family, get_path
-from kubeproof.conformance.systems.kubernetes.corpus.normal_form import Placeholders, encode
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import Placeholders, differ_only_in_omitted, encode
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import NODES, create, delete_by_name, merge
 from kubeproof.impl.client.times import timestamp
@@ -109,7 +109,9 @@ class Session:
         if not is_gone:
             self._objects[uid] = _Stored(kind, value, known.step if known else len(self._placeholders.starts))
         self._forms.pop(uid, None)
-        self._last_writes[kind] = round(now - self._start, 1)
+        # The scheduler counts the nodes of all cases in its message, so it writes that anew when a neighbour adds one.
+        if is_gone or not (known and self.family.has_scheduler and differ_only_in_omitted(known.value, value)):
+            self._last_writes[kind] = round(now - self._start, 1)
 
     def note_event(self, event: Object) -> None:
         """Take an Event about an object of the case, in either of its API groups."""
