@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants plan-choice lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-lowest test-newest test-ray test-electors test-site check docs site benchmark mutants corpus plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -178,6 +178,11 @@ mutants: setup  ## plant mistakes in impl/, and count those that the shipped che
 ifndef MUTANTS
 	for table in benchmarks/mutants/*wakeups.tsv; do $(RUN) benchmarks.mutants --table $$table || exit 1; done
 endif
+
+CORPUS_OPTIONS = $(if $(STEP),--step $(STEP)) $(if $(SEED),--seed $(SEED)) $(if $(CASES),--cases $(CASES)) $(if $(CANDIDATES),--candidates $(CANDIDATES))
+
+corpus: setup  ## generate the cases of a family, record them on the real programs, and compare (FAMILY=job SEED=2; CONTRIBUTING.md)
+	$(RUN) tools.corpus $(FAMILY) $(strip $(CORPUS_OPTIONS))
 
 plan-choice: setup  ## choose the default plans of `kubeproof conform` anew, by what they cover of the reference and the rules
 	$(RUN) benchmarks.plan_choice

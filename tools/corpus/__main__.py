@@ -1,0 +1,89 @@
+"""Generates cases for families of the corpus, records them on the programs of the PATH, and compares the reference with that.
+
+steps:
+  renew     generate, record and compare. The cases that agree replace the family's corpus
+  try       the same, but the corpus stays as it is
+  generate  only write the cases, which needs no program
+  record    renew the corpus with the cases that were generated last
+  recheck   compare the saved differing cases again. Those that agree now join the corpus
+
+The exit code is 1 if the reference has differed or crashed.
+"""
+
+from __future__ import annotations
+
+import argparse
+import subprocess
+import sys
+from functools import partial
+from pathlib import Path
+
+from tools.corpus.branches import ROOT, Branches
+
+MEASURED = (
+    r"kubeproof\.impl\.(controllers\.(?!template_)|scheduler\.|client\.(conditions|owners)"
+    r"|apiserver\.(admission\.(usage|resource_quota)|actions\.eviction))"
+)
+"""The modules whose branches count. The text and the hash of a template are not compared."""
+STEPS = ("renew", "try", "generate", "record", "recheck")
+INVALID_INPUT = 3
+
+
+def main() -> int:
+    """Run a step for some families."""
+    branches = Branches()
+    branches.install(MEASURED)  # It rewrites the reference while that is imported.
+    from kubeproof.conformance.conform.corpus.programs import Programs
+    from kubeproof.conformance.conform.corpus.recorder import record_cases
+    from kubeproof.conformance.conform.real.control_plane import require_executables
+    from kubeproof.conformance.run.limits import Limits
+    from kubeproof.conformance.run.verdict import InvalidInput
+    from tools.corpus.loop import Loop
+    from tools.corpus.material import MATERIALS
+    from tools.corpus.recording import record_twice
+
+    options = _parse_options([*MATERIALS])
+    loops = [Loop(family, options.folder) for family in (MATERIALS if "all" in options.families else options.families)]
+    if options.step == "recheck":
+        return _decide([loop.compare_again() for loop in loops])
+    results = []
+    try:
+        if options.step != "generate":
+            require_executables()
+        if options.step != "record":
+            results += [loop.generate(options.seed, branches, options.candidates, options.cases) for loop in loops]
+        if options.step != "generate":
+            cases = {loop: loop.read_cases() for loop in loops}
+            record = partial(record_cases, programs=Programs(), limits=Limits())
+            recordings = record_twice([case for some in cases.values() for case in some], record)
+            for loop, some in cases.items():
+                own = {case.name: recordings[case.name] for case in some}
+                results.append(loop.compare(own, _read_version(), replaces_corpus=options.step != "try"))
+    except (InvalidInput, FileNotFoundError) as error:
+        print(error, file=sys.stderr)
+        return INVALID_INPUT
+    return _decide(results)
+
+
+def _parse_options(families: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser("python -m tools.corpus", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("families", nargs="+", choices=[*families, "all"], metavar="FAMILY", help="such as job, or all")
+    parser.add_argument("--step", choices=STEPS, default=STEPS[0])
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--candidates", type=int, help="how many are tried for each family; by default, that follows its size")
+    parser.add_argument("--cases", type=int, help="how many are chosen of each family at most; by default, as in families.yaml")
+    parser.add_argument("--folder", type=Path, default=ROOT / "build/corpus", help="for the cases, crashes and differences")
+    return parser.parse_args()
+
+
+def _read_version() -> str:
+    """Return the version of the real programs, such as v1.34.3."""
+    return subprocess.run(["kube-apiserver", "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
+
+
+def _decide(results: list[bool]) -> int:
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

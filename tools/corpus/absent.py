@@ -1,0 +1,180 @@
+"""The moves of components that do not run: kubelets, provisioners, and the controllers of another family.
+
+Random edits rarely arrive at a ready pod or a finished Job, and most of a controller's work only begins there.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from random import Random
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Bind, Create, Delete, Object, Patch
+from kubeproof.conformance.systems.kubernetes.corpus.families import Family
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN, encode
+from kubeproof.impl.controllers.autoscaler_metrics import USAGE
+from tools.corpus.material import ALPHABETS
+from tools.corpus.patches import make_patches
+from tools.corpus.values import NOW, TIMES
+
+NODES = (f"{OWN}-n1", f"{OWN}-n2")
+ENDED = ("Failed", "Succeeded")
+Move = Callable[[str], list[Action]]
+"""Returns actions on the object with a key, or none if the move does not apply to it."""
+
+
+class Absent:
+    """The moves for a cluster that has these objects."""
+
+    def __init__(self, random: Random, family: Family, objects: Mapping[str, Object]) -> None:
+        self._random = random
+        self._family = family
+        self._objects = objects
+
+    def list_moves(self, kind: str) -> dict[Move, float]:
+        """Return the moves for a kind, with their weights."""
+        components = self._family.components
+        match kind:
+            case "Pod":
+                moves: dict[Move, float] = {self.start: 3, self.make_unready: 2, self.end: 5, self.start_all: 6, self.end_all: 1}
+                return moves | {self.use: 12} if "HorizontalPodAutoscaler" in self._family.kinds else moves
+            case "Node":
+                return {self.report: 3, self.report_all: 2, self.taint: 4}
+            case "ReplicaSet" if "replicaset-controller" not in components:
+                return {self.count_some: 6, self.count_all: 12 if "deployment-controller" in components else 2}
+            case "Job" if "job-controller" not in components:
+                return {self.finish: 12}
+            case "PersistentVolumeClaim" if "PersistentVolume" in self._family.kinds:
+                return {self.provision: 3}
+        return {}
+
+    # ---- the kubelet
+
+    def start(self, key: str) -> list[Action]:
+        """Make a pod ready."""
+        return self._report_pod(key, "Running", is_ready=True)
+
+    def make_unready(self, key: str) -> list[Action]:
+        """Let a pod run without being ready, perhaps after restarts."""
+        return self._report_pod(key, "Running", {"running": {}})
+
+    def end(self, key: str, phase: str = "") -> list[Action]:
+        """Let a pod fail or succeed."""
+        phase = phase or self._random.choice(("Failed", *ENDED))
+        code = self._random.choice((1, 42)) if phase == "Failed" else 0
+        return self._report_pod(key, phase, {"terminated": {"exitCode": code, "finishedAt": self._random.choice((NOW, *TIMES))}})
+
+    def start_all(self, _key: str) -> list[Action]:
+        """Do what healthy kubelets would: start the new pods, and remove the deleted ones."""
+        actions: list[Action] = []
+        for key, pod in self._select("Pod").items():
+            if "deletionTimestamp" in pod["metadata"]:
+                actions.append(Delete("Pod", key.partition("/")[2], {"gracePeriodSeconds": 0}))
+            elif pod.get("status", {}).get("phase", "Pending") == "Pending":
+                actions += self.start(key)
+        return actions
+
+    def end_all(self, _key: str) -> list[Action]:
+        """Let all pods end in the same way."""
+        phase = self._random.choice(ENDED)
+        return [action for key in self._select("Pod") for action in self.end(key, phase)]
+
+    def use(self, key: str) -> list[Action]:
+        """Change what one pod uses, or what all do."""
+        keys = self._random.choice([[key], [*self._select("Pod")]])
+        patch = {"metadata": {"annotations": {USAGE: self._random.choice(ALPHABETS.entries[USAGE])}}}
+        return [Patch("Pod", key.partition("/")[2], patch) for key in keys]
+
+    def report(self, key: str) -> list[Action]:
+        """Send a node's heartbeat, with a condition that may have changed."""
+        type_ = self._random.choice(("Ready", "Ready", "Ready", *ALPHABETS.examples["NodeCondition.type"]))
+        return self._report_node(key, type_, self._random.choice(("True", "False")))
+
+    def report_all(self, _key: str) -> list[Action]:
+        """Let all nodes report that they are ready, or that they are not."""
+        status = self._random.choice(("True", "True", "False"))
+        return [action for key in self._select("Node") for action in self._report_node(key, "Ready", status)]
+
+    # ---- controllers
+
+    def taint(self, key: str) -> list[Action]:
+        """Add a taint to a node, or remove its taints."""
+        taints = self._objects[key].get("spec", {}).get("taints", [])
+        effect = self._random.choice(("NoExecute", "NoExecute", "NoSchedule", "PreferNoSchedule"))
+        added = {"key": self._random.choice(ALPHABETS.examples["Taint.key"]), "effect": effect}
+        new = None if taints and self._random.random() < 0.5 else [*taints, added]
+        return [Patch("Node", key.partition("/")[2], {"spec": {"taints": new}})]
+
+    def count_some(self, key: str) -> list[Action]:
+        """Write the status of a ReplicaSet that is on its way."""
+        wanted = self._objects[key]["spec"].get("replicas", 1)
+        replicas = self._random.choice((wanted, wanted, wanted + 1, max(0, wanted - 1)))
+        ready = self._random.randint(0, replicas)
+        return self._count(key, replicas, ready, self._random.choice((ready, max(0, ready - 1))))
+
+    def count_all(self, _key: str) -> list[Action]:
+        """Let all ReplicaSets have the available pods that they want."""
+        wanted = {key: value["spec"].get("replicas", 1) for key, value in self._select("ReplicaSet").items()}
+        return [action for key, replicas in wanted.items() for action in self._count(key, replicas, replicas, replicas)]
+
+    def finish(self, key: str) -> list[Action]:
+        """Let a Job complete, fail, or begin to fail."""
+        types = self._random.choice([("SuccessCriteriaMet", "Complete"), ("FailureTarget", "Failed")] * 2 + [("FailureTarget",)])
+        conditions = [{"type": type_, "status": "True", "lastTransitionTime": NOW} for type_ in types]
+        status: Object = {"startTime": self._random.choice(TIMES), "conditions": conditions}
+        if "Complete" in types:
+            status["completionTime"] = NOW
+        return self._write_status(key, status)
+
+    def provision(self, key: str) -> list[Action]:
+        """Create a volume for a claim, as a CSI driver's provisioner would."""
+        claim = self._objects[key]
+        name = f"{OWN}-for-{claim['metadata']['name']}"
+        spec = {
+            field: claim["spec"][field] for field in ("accessModes", "storageClassName", "volumeMode") if field in claim["spec"]
+        }
+        spec |= {
+            "capacity": claim["spec"]["resources"]["requests"],
+            "claimRef": {"namespace": OWN, "name": claim["metadata"]["name"], "uid": claim["metadata"]["uid"]},
+            "csi": {"driver": "example.com", "volumeHandle": name},
+            "persistentVolumeReclaimPolicy": self._random.choice(("Delete", "Retain")),
+        }
+        metadata = {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": "example.com"}}
+        return [Create({"kind": "PersistentVolume", "metadata": metadata, "spec": spec})]
+
+    def _report_pod(self, key: str, phase: str, state: Object | None = None, *, is_ready: bool = False) -> list[Action]:
+        pod = self._objects[key]
+        old, is_bound = pod.get("status", {}), "nodeName" in pod["spec"]
+        if old.get("phase") in ENDED or (self._family.has_scheduler and not is_bound):
+            return []
+        ready = {"type": "Ready", "status": str(is_ready), "lastTransitionTime": self._random.choice(TIMES)}
+        status: Object = {"phase": phase, "conditions": _replace_condition(old, ready)}
+        if "Service" in self._family.kinds and "podIP" not in old:
+            status["podIP"] = f"10.1.1.{self._random.randint(1, 9)}"
+        if state:
+            container = {"name": pod["spec"]["containers"][0]["name"], "restartCount": self._random.choice((0, 0, 1, 7))}
+            status["containerStatuses"] = [container | {"state": state}]
+        if is_bound:
+            return self._write_status(key, status)
+        required = re.search(rf"{OWN}-n\d", encode(pod["spec"].get("affinity")))  # A DaemonSet's pod names its node there.
+        node = required[0] if required else self._random.choice(NODES)
+        return [Bind("Pod", key.partition("/")[2], node), *self._write_status(key, status)]
+
+    def _report_node(self, key: str, type_: str, status: str) -> list[Action]:
+        condition = {"type": type_, "status": status, "lastHeartbeatTime": NOW}
+        return self._write_status(key, {"conditions": _replace_condition(self._objects[key].get("status", {}), condition)})
+
+    def _count(self, key: str, replicas: int, ready: int, available: int) -> list[Action]:
+        counts = {"replicas": replicas, "readyReplicas": ready, "availableReplicas": available}
+        return self._write_status(key, counts | {"observedGeneration": self._objects[key]["metadata"].get("generation", 1)})
+
+    def _write_status(self, key: str, fields: Object) -> list[Action]:
+        old = self._objects[key]
+        return make_patches(key, old, old | {"status": old.get("status", {}) | fields})
+
+    def _select(self, kind: str) -> dict[str, Object]:
+        return {key: value for key, value in self._objects.items() if value["kind"] == kind}
+
+
+def _replace_condition(status: Object, condition: Object) -> list[Object]:
+    return [*(other for other in status.get("conditions", ()) if other.get("type") != condition["type"]), condition]

@@ -1,0 +1,82 @@
+"""Runs a case again under other circumstances, and finds the first step that they change.
+
+Real programs choose other names, take time, and start at another moment. A step that depends on any of that has no single right
+answer. A reversed condition, on the other hand, should change a step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Moments, Observation
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
+from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CHANCE, USUAL_CLOCK, Chance, play
+from tools.corpus.branches import Branches
+from tools.corpus.crashes import Crash, catch_crashes
+from tools.corpus.experiment import Trial
+from tools.corpus.material import RELEASE
+
+REVERSALS_MAX = 5000
+"""A controller that looks at all nodes each second takes one branch hundreds of times."""
+
+
+class Circumstances(NamedTuple):
+    """What differs between runs. The namespace is part of some templates, and so it changes their hashes."""
+
+    chance: Chance = USUAL_CHANCE
+    clock: Sequence[Moments] = USUAL_CLOCK
+    namespace: str = OWN
+
+
+def _shift_clock(shift_s: float, startup_s: float, shortening_s: float) -> list[Moments]:
+    clock = []
+    for step, moments in enumerate(USUAL_CLOCK):
+        start = moments.start + shift_s
+        clock.append(Moments(start, moments.end + shift_s - shortening_s, start + startup_s if step in COLD_STEPS else None))
+    return clock
+
+
+USUAL = Circumstances()
+OTHERS = (
+    Circumstances(Chance(1, is_slow=True), namespace="other1"),
+    Circumstances(Chance(2), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other2"),
+)
+"""These reveal most of what depends on chance."""
+TIES = tuple(Circumstances(Chance(seed), _shift_clock(seed * 3600, 1, 0), f"other{seed}") for seed in range(3, 8))
+"""Each further run halves the chance that a tie of two stays hidden."""
+
+
+def count_steady_steps(trial: Trial, others: Sequence[Circumstances]) -> int:
+    """Return how many of the first steps are the same under all of these circumstances."""
+    for circumstances in others:
+        step = find_changed_step(trial.case, trial.observations, circumstances)
+        if step == 0:
+            return 0
+        if step is not None:
+            trial = trial.cut(step)
+    return len(trial.case.steps)
+
+
+def find_reversed_step(trial: Trial, branches: Branches, branch: int) -> int | None:
+    """Return the first step that changes if the reference never takes a branch, or None."""
+    with branches.record(branch, REVERSALS_MAX):
+        return find_changed_step(trial.case, trial.observations, USUAL)
+
+
+def find_changed_step(case: Case, expected: Sequence[Observation], circumstances: Circumstances) -> int | None:
+    """Return the first step in which the reference does something else or crashes, or None."""
+    seen: list[Observation] = []
+
+    def observe() -> Iterator[Observation]:
+        for observation in play(case, RELEASE, *circumstances):
+            seen.append(observation)
+            yield observation
+
+    try:
+        with catch_crashes():
+            difference = compare(case, expected, observe())
+    except Crash:
+        return len(seen)
+    return difference.step if difference else None

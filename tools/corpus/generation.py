@@ -1,0 +1,43 @@
+"""Generates the cases of a family: it searches, chooses and reduces."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case
+from tools.corpus.branches import Branches
+from tools.corpus.goals import OUTCOME, REVERSAL, WEIGHTS, Goal
+from tools.corpus.material import MATERIALS
+from tools.corpus.search import Search
+from tools.corpus.selection import choose, reduce_all, reduce_crash
+
+CANDIDATES_PER_CASE = 20
+
+
+class Generated(NamedTuple):
+    """The chosen cases with their goals, and a reduced case for each crash of the reference."""
+
+    cases: list[Case]
+    goals: set[Goal]
+    crashes: dict[str, Case]
+
+
+def generate(family: str, seed: int, branches: Branches, candidates: int | None = None, count: int | None = None) -> Generated:
+    """Return at most `count` cases. By default, the size of the family decides both numbers."""
+    search = Search(family, seed, branches)
+    search.run(candidates or CANDIDATES_PER_CASE * MATERIALS[family].cases)
+    trials = reduce_all(choose(search.kept, count or MATERIALS[family].cases), branches)
+    crashes = {text: reduce_crash(case, text, branches) for text, case in search.crashes.items()}
+    return Generated([trial.case for trial in trials], {goal for trial in trials for goal in trial.goals}, crashes)
+
+
+def describe_coverage(family: str, goals: set[Goal], branches: Branches) -> Iterator[str]:
+    """Yield what some goals cover of the family's own files, and how many there are of the other sorts."""
+    own = [branch for branch, name in enumerate(branches.names) if MATERIALS[family].has_file(name.partition(":")[0])]
+    for sort in WEIGHTS:
+        if sort in (OUTCOME, REVERSAL):
+            count = sum((sort, branch) in goals for branch in own)
+            yield f"{sort}s: {count} of {len(own)} ({count / len(own):.0%})"
+        else:
+            yield f"{sort}s: {sum(goal[0] == sort for goal in goals)}"

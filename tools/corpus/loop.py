@@ -1,0 +1,99 @@
+"""The steps of `make corpus` for one family. Each prints what it has found, and returns whether the reference was right."""
+
+from __future__ import annotations
+
+import gzip
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+
+import msgspec
+
+from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.systems.kubernetes.corpus import files
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.impl.release import Release
+from tools.corpus.branches import Branches
+from tools.corpus.generation import describe_coverage, generate
+from tools.corpus.recording import Comparison, compare_all, describe_differences
+
+
+class Loop:
+    """It keeps its files in `cases`, `crashes` and `differing` under a folder."""
+
+    def __init__(self, family: str, folder: Path) -> None:
+        self._family = family
+        self._cases, self._crashes, self._differing = (
+            folder / name / f"{family}.jsonl" for name in ("cases", "crashes", "differing")
+        )
+
+    def generate(self, seed: int, branches: Branches, candidates: int | None, count: int | None) -> bool:
+        """Write new cases, and those on which the reference crashes."""
+        cases, goals, crashes = generate(self._family, seed, branches, candidates, count)
+        encoder = msgspec.json.Encoder(order="deterministic")
+        _write(self._cases, encoder.encode_lines(cases))
+        _write(self._crashes, encoder.encode_lines(crashes.values()))
+        for text, case in crashes.items():
+            print(f"\nThe reference crashes: {text} ({self._crashes})", *describe_case(case), "", sep="\n  ")
+        coverage = ", ".join(describe_coverage(self._family, goals, branches))
+        print(f"{self._family}: {format_count(len(cases), 'case')} in {self._cases}\n  {coverage}", flush=True)
+        return not crashes
+
+    def read_cases(self) -> list[Case]:
+        """Return the cases that were generated last."""
+        return msgspec.json.Decoder(Case).decode_lines(self._cases.read_bytes())
+
+    def compare(self, recordings: dict[str, list[Recording]], version: str, *, replaces_corpus: bool) -> bool:
+        """Compare new recordings, and save those that differ in place of the former ones."""
+        comparison = compare_all(recordings, Release.parse(version))
+        if replaces_corpus and comparison.agreeing:
+            files.write_shipped(self._family, comparison.agreeing, version)
+        return self._report(comparison, version)
+
+    def compare_again(self) -> bool:
+        """Compare the saved recordings after a repair. Those that agree now join the corpus."""
+        if not self._differing.exists():
+            print(f"{self._family}: no differing case is saved in {self._differing}")
+            return True
+        version, saved = _decode(self._differing.read_bytes())
+        path = files.get_shipped_path(self._family)
+        shipped_version, shipped = _decode(gzip.decompress(path.read_bytes())) if path.exists() else (version, [])
+        recordings = defaultdict(list)
+        for recording in saved:
+            recordings[recording.name].append(recording)
+        comparison = compare_all(recordings, Release.parse(version))
+        if shipped_version != version:
+            print(f"{self._family}: no case joins the corpus, which has the answers of {shipped_version}, and not of {version}")
+        elif comparison.agreeing:
+            by_name = {recording.name: recording for recording in (*shipped, *comparison.agreeing)}
+            files.write_shipped(self._family, [*by_name.values()], version)
+        return self._report(comparison, version)
+
+    def _report(self, comparison: Comparison, version: str) -> bool:
+        differing = [recording for _, copies in comparison.differing for recording in copies]
+        _write(self._differing, files.encode_recordings(differing, version) if differing else b"")
+        for line in describe_differences(comparison):
+            print(line)
+        saved = f" (saved in {self._differing})" if differing else ""
+        print(
+            f"{self._family} on {version}: {len(comparison.agreeing)} agree with the reference, "
+            f"{len(comparison.differing)} differ{saved}, and {len(comparison.dropped)} are dropped as unrepeatable",
+            flush=True,
+        )
+        return not differing
+
+
+def _decode(lines: bytes) -> tuple[str, Sequence[Recording]]:
+    """Return the version of the recorded programs, and the recordings."""
+    header, _, rest = lines.partition(b"\n")
+    return msgspec.json.decode(header)["kubernetes"], msgspec.json.Decoder(Recording).decode_lines(rest)
+
+
+def _write(path: Path, content: bytes) -> None:
+    """Replace a file. Without any content, there is no file."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    if content:
+        path.write_bytes(content)
+    else:
+        path.unlink(missing_ok=True)

@@ -1,0 +1,86 @@
+"""Records each case twice on the real programs, and compares both recordings with the reference.
+
+A real controller has races, and a busy machine delays it. So one recording proves neither that the reference is wrong, nor that
+the case has a single right answer.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.impl.release import Release
+from tools.corpus.crashes import Crash, catch_crashes
+
+Record = Callable[[Sequence[Case]], Iterable[object]]
+"""Yields a Recording for each case, except for those that the machine was too busy for."""
+COPIES = 2
+ROUNDS_MAX = 3
+
+
+@dataclass
+class Comparison:
+    """What has become of some recorded cases."""
+
+    agreeing: list[Recording] = field(default_factory=list)
+    """One recording of each case whose two recordings agree with the reference."""
+    differing: list[tuple[Difference, list[Recording]]] = field(default_factory=list)
+    """The cases whose two recordings differ from the reference in the same step and place."""
+    dropped: list[str] = field(default_factory=list)
+    """The names of all others."""
+
+
+def record_twice(cases: Sequence[Case], record: Record) -> dict[str, list[Recording]]:
+    """Return the recordings of each case by its name. It has fewer than two if the recorder has failed again and again."""
+    recordings: dict[str, list[Recording]] = {case.name: [] for case in cases}
+    for _ in range(ROUNDS_MAX):
+        missing = [case for copy in range(COPIES) for case in cases if len(recordings[case.name]) <= copy]
+        for result in record(missing) if missing else ():
+            if isinstance(result, Recording):
+                recordings[result.name].append(result)
+    return recordings
+
+
+def compare_all(recordings: dict[str, list[Recording]], release: Release) -> Comparison:
+    """Sort cases by what their recordings say about the reference."""
+    comparison = Comparison()
+    for name, copies in recordings.items():
+        differences = [_compare(recording, release) for recording in copies]
+        places = {(difference.step, difference.place) if difference else None for difference in differences}
+        if len(copies) < COPIES or len(places) > 1:
+            comparison.dropped.append(name)
+        elif differences[0]:
+            comparison.differing.append((differences[0], copies))
+        else:
+            comparison.agreeing.append(copies[0])
+    return comparison
+
+
+def describe_differences(comparison: Comparison) -> Iterator[str]:
+    """Yield each differing case up to its difference. Those with one place follow one another, the shortest first."""
+    places: defaultdict[str, list[tuple[Difference, Case]]] = defaultdict(list)
+    for difference, (recording, *_) in comparison.differing:
+        places[difference.place].append(
+            (difference, Case(recording.name, recording.family, recording.steps[: difference.step + 1]))
+        )
+    for place, found in sorted(places.items()):
+        yield f"\n{place} differs in {format_count(len(found), 'case')}"
+        for difference, case in sorted(found, key=lambda pair: sum(map(len, pair[1].steps))):
+            yield f"\n  {case.name}"
+            yield from (f"    {line}" for line in describe_case(case))
+            yield f"    {difference.subject} {difference.field}"
+            yield f"      the reference: {difference.expected}"
+            yield f"      Kubernetes:    {difference.seen}"
+
+
+def _compare(recording: Recording, release: Release) -> Difference | None:
+    try:
+        with catch_crashes():
+            return compare_with_reference(recording, release)
+    except Crash as crash:
+        return Difference(len(recording.steps) - 1, "the work of the components", "", str(crash), "no crash")

@@ -1,0 +1,135 @@
+"""Runs candidates on the reference, and keeps each that reaches a new goal, as a coverage-guided fuzzer does."""
+
+from __future__ import annotations
+
+from collections import Counter
+from random import Random
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
+from tools.corpus.branches import Branches
+from tools.corpus.chance import OTHERS, count_steady_steps, find_reversed_step
+from tools.corpus.choices import Choice, Choices
+from tools.corpus.crashes import Crash
+from tools.corpus.drafts import Draft, Drafts
+from tools.corpus.experiment import Experiment, Trial
+from tools.corpus.goals import OCCASION, OUTCOME, PAIR, REVERSAL, WEIGHTS, Goal, weigh
+from tools.corpus.material import MATERIALS
+from tools.corpus.moves import Moves
+from tools.corpus.reads import Reads
+
+FRESH_SHARE = 0.15
+"""So many candidates begin with the first objects instead of a kept case."""
+LEARNING_PERIOD = 20
+"""The reads of every so many candidates are learned, and those of each with a new outcome."""
+REVERSALS_PER_CANDIDATE = 2
+RIVALS = 8
+"""A parent is chosen for the rarest of so many goals."""
+ACCEPTED_REWARD, GOAL_REWARD = 0.3, 2
+
+
+class Search:
+    """The search of one family. Its seed and the number of candidates determine the result."""
+
+    def __init__(self, family: str, seed: int, branches: Branches) -> None:
+        self.kept: list[Trial] = []
+        self.crashes: dict[str, Case] = {}
+        """The smallest case for each crash."""
+        self._family = family
+        self._branches = branches
+        self._random = Random(f"{family} {seed}")
+        self._reads = Reads()
+        self._choices = Choices(self._random)
+        self._known: set[Goal] = set()
+        self._holders: dict[Goal, list[Trial]] = {}
+        """The kept trials that reach each goal, except for the sorts that are too many to aim at."""
+        self._hits = Counter[Goal]()
+        self._reversals = Counter[int]()
+        """How often each branch was reversed in vain."""
+        self._writes: list[str] = []
+
+    def run(self, candidates: int) -> None:
+        """Try so many candidates."""
+        for number in range(candidates):
+            experiment = Experiment(self._family, self._branches)
+            try:
+                choices = self._perform(experiment, self._plan(experiment))
+            except Crash as crash:
+                known = self.crashes.get(str(crash), experiment.case)
+                self.crashes[str(crash)] = min(known, experiment.case, key=lambda case: len(encode(case)))
+                continue
+            trial = experiment.trial
+            self._hits.update(goal for goal in trial.goals if goal in self._holders)
+            new = trial.goals.keys() - self._known
+            if number % LEARNING_PERIOD == 0 or any(goal[0] == OUTCOME for goal in new):
+                self._reads.learn(trial.case)
+            self._reverse(trial)
+            self._consider(trial, choices)
+
+    def _plan(self, experiment: Experiment) -> Draft:
+        random = self._random
+        drafts = Drafts(Moves(experiment, random, self._reads, self._choices), random, self._writes)
+        if not self._holders or random.random() < FRESH_SHARE:
+            return drafts.start(random.choice(MATERIALS[self._family].starts))
+        goal = min(random.choices([*self._holders], k=RIVALS), key=self._rate_familiarity)
+        parent = min(random.choices(self._holders[goal], k=2), key=lambda trial: trial.goals[goal])
+        return drafts.vary(parent.case.steps, parent.goals[goal], random.choice(self.kept).case.steps)
+
+    def _rate_familiarity(self, goal: Goal) -> int:
+        """Count the candidates that have reached a goal. An outcome is less familiar while no case shows its reversal."""
+        is_settled = goal[0] != OUTCOME or (REVERSAL, goal[1]) in self._known
+        return self._hits[goal] * (4 if is_settled else 1)
+
+    def _perform(self, experiment: Experiment, draft: Draft) -> list[list[Choice]]:
+        """Run a draft, and return the choices that have led to the actions of each step. Raises Crash."""
+        choices: list[list[Choice]] = []
+        self._choices.take_latest()
+        for tasks in draft:
+            experiment.begin()
+            choices.append([])
+            for task in tasks:
+                for actions in task:
+                    latest = self._choices.take_latest()
+                    if sum(map(experiment.attempt, actions)):
+                        self._choices.reward(latest, ACCEPTED_REWARD)
+                        choices[-1] += latest
+                        break
+            experiment.conclude()
+            self._writes[:] = sorted({*self._writes, *experiment.writes})
+        return choices
+
+    def _reverse(self, trial: Trial) -> None:
+        """Reverse some outcomes that no case has shown to matter, and add those that matter here to the trial's goals.
+
+        Many never matter, so each attempt in vain makes the next rarer. A reversal that pays earns another attempt.
+        """
+        branches = [goal[1] for goal in trial.goals if goal[0] == OUTCOME and (REVERSAL, goal[1]) not in self._known]
+        branches.sort(key=lambda branch: (self._reversals[branch] ** 2 * (1 + self._hits[OUTCOME, branch]), branch))
+        failures = 0
+        for branch in branches:
+            if failures == REVERSALS_PER_CANDIDATE or self._reversals[branch] ** 2 > 4 * self._hits[OUTCOME, branch]:
+                break
+            self._reversals[branch] += 1
+            step = find_reversed_step(trial, self._branches, branch)
+            if step is None:
+                failures += 1
+            else:
+                trial.goals[REVERSAL, branch] = step
+
+    def _consider(self, trial: Trial, choices: list[list[Choice]]) -> None:
+        """Keep the steps of a trial up to its last new goal, as far as they do not depend on chance."""
+        new = trial.goals.keys() - self._known
+        if weigh(new) < WEIGHTS[OCCASION]:
+            return
+        trial = trial.cut(max(trial.goals[goal] for goal in new) + 1)
+        length = count_steady_steps(trial, OTHERS)
+        new = {goal for goal in new if trial.goals[goal] < length}
+        if not new:
+            return
+        trial = trial.cut(length)
+        for step in sorted({trial.goals[goal] for goal in new if goal[0] in (OUTCOME, PAIR)}):
+            self._choices.reward(choices[step], GOAL_REWARD)
+        self.kept.append(trial)
+        self._known |= new
+        for goal in sorted((goal for goal in trial.goals if goal[0] not in (PAIR, OCCASION, REVERSAL)), key=str):
+            self._holders.setdefault(goal, []).append(trial)
