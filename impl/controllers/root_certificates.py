@@ -37,6 +37,6 @@ def _reconcile(data: dict[str, str], view: View, _memory: None, key: Key, _now: 
             yield from created(CONFIG_MAPS.path(key.name), {"metadata": {"name": NAME, "annotations": DESCRIPTION}, "data": data})
     else:
         annotations = found["metadata"].get("annotations") or {}
-        if found.get("data") != data or not DESCRIPTION.keys() <= annotations.keys():
+        if found.get("data") != data or not all(map(annotations.get, DESCRIPTION)):
             metadata = found["metadata"] | {"annotations": annotations | DESCRIPTION}
             yield from sent(replace(CONFIG_MAPS.path(key.name, NAME), found | {"metadata": metadata, "data": data}))

@@ -15,6 +15,7 @@
 from __future__ import annotations
 
 import re
+from base64 import b64encode
 from bisect import bisect_right
 from collections import Counter
 from typing import Any
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Object
 from kubeproof.impl.client.times import seconds, timestamp
 
 OWN = "zzns"
+_OWN_IN_SECRET = b64encode(OWN.encode()).decode()
 NO_UID = "00000000-0000-0000-0000-000000000000"
 PREFIX_MAX, SUFFIX_LENGTH = 58, 5
 HISTORY_S = 10**6
@@ -39,6 +41,8 @@ HASH_LABELS = {
 OMITTED = frozenset({"resourceVersion", "managedFields", "message"})
 """Versions count the writes of all cases. The managers of fields are the API server's work, and messages are for people."""
 OMITTED_ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time"
+DESCRIPTION = "kubernetes.io/description"
+"""Of this annotation, it only matters whether it has a text."""
 UNORDERED = frozenset(
     {"conditions", "finalizers", "taints", "active", "succeeded", "failed"}
     | {"endpoints", "subsets", "addresses", "notReadyAddresses", "forZones"}
@@ -70,6 +74,7 @@ class Placeholders:
     def __init__(self, namespace: str) -> None:
         self.starts: list[int] = []
         self._namespace = namespace
+        self._namespace_in_secret = b64encode(namespace.encode()).decode()
         self._uids: dict[str, str] = {}
         self._incarnations = Counter[str]()
         self._generated: dict[str, str] = {}
@@ -97,7 +102,8 @@ class Placeholders:
         if deadline := metadata.get("deletionTimestamp"):  # The end of a grace period may lie in a step that has not begun.
             metadata["deletionTimestamp"] = timestamp(seconds(deadline) - metadata.get("deletionGracePeriodSeconds", 0))
         if annotations := metadata.get("annotations"):
-            metadata["annotations"] = {name: text for name, text in annotations.items() if name != OMITTED_ANNOTATION} or None
+            kept = {name: text for name, text in annotations.items() if name != OMITTED_ANNOTATION}
+            metadata["annotations"] = (kept | {DESCRIPTION: "text"} if kept.get(DESCRIPTION) else kept) or None
         if kind == "EndpointSlice":  # The controller batches changes, so the number of its writes varies.
             metadata.pop("generation", None)
         if kind in ("Secret", "ConfigMap") and (data := value.get("data")):
@@ -110,14 +116,15 @@ class Placeholders:
 
     def fill(self, text: str) -> str:
         """Return a text with the values of this run in place of its placeholders."""
-        return _PLACEHOLDER.sub(self._find_value, text).replace(OWN, self._namespace)
+        text = _PLACEHOLDER.sub(self._find_value, text)
+        return text.replace(OWN, self._namespace).replace(_OWN_IN_SECRET, self._namespace_in_secret)
 
     def _hide(self, text: str) -> str:
         text = _CHOSEN.sub(self._find_placeholder, text)
         for table in (self._generated, self._hashes):
             for actual, placeholder in table.items():
                 text = text.replace(actual, placeholder)
-        return text.replace(self._namespace, OWN)
+        return text.replace(self._namespace, OWN).replace(self._namespace_in_secret, _OWN_IN_SECRET)
 
     def _find_placeholder(self, found: re.Match[str]) -> str:
         text = found[0]

@@ -187,7 +187,8 @@ class ReferenceRun(Alone):
 
     def serve(self, request: Request) -> Response:
         """Answer a request of a component."""
-        if request.method == "GET":
+        # The real token controller signs tokens itself, so its counterpart's request for one is no write that could be refused.
+        if request.method == "GET" or ("/serviceaccounts/" in request.path and request.path.endswith("/token")):
             return self.handle(request)
         what = name_write(request)
         if what.endswith(".events"):  # Nothing reads them, so they need not be stored.
