@@ -30,6 +30,8 @@ class Change(NamedTuple):
     resource: Resource
     old: Object | None
     new: Object | None
+    is_initial: bool = False
+    """Whether the object is in the first list of the process (isInInitialList)."""
 
     @property
     def value(self) -> Object:
@@ -125,8 +127,10 @@ class Controller(NamedTuple):
     expects: tuple[Resource, ...] | None = None
     """The collections in which it waits for its own writes before it reconciles the same key again. None means all."""
     retries: Retries = ENDLESSLY
-    batching_s: Callable[[Change], float] = lambda _change: 0
-    """Returns how long the keys of a change wait, so that one step handles the changes that follow, too."""
+    batching_s: Callable[[Change, Hashable, float], float] = lambda _change, _key, _now: 0
+    """Returns how long a key waits after a change, for example so that one step handles the changes that follow, too."""
+    ignores: Callable[[Change, Any], bool] = lambda _change, _memory: False
+    """Returns whether a change that maps to a key does not queue it, because of the key's memory."""
     flag_name: str = ""
     """Its name in `--controllers`, if its service account is that of another controller."""
     consistent_in: tuple[Resource, ...] = ()

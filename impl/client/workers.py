@@ -99,8 +99,9 @@ class Workers:
 
     def observe(self, resource: Resource, news: News, now: float) -> None:
         """Take the news of a watch."""
+        is_initial = not self.has_observed(resource)
         self._versions[resource] = max(self._versions[resource], news.version)
-        for change in [*self._changes(resource, news)]:
+        for change in [*self._changes(resource, news, is_initial=is_initial)]:
             self._notify(change, now)
 
     def follow_definitions(self, now: float) -> Collection[Resource]:
@@ -210,14 +211,16 @@ class Workers:
     def _notify(self, change: Change, now: float) -> None:
         for worker, keys in self._listeners[change.resource]:
             for key in keys(self.view, change):
+                if worker.ignores(change, key):
+                    continue
                 if change.old is None:
                     worker.observe_creation(key, change)
-                if delay_s := worker.controller.batching_s(change):
+                if delay_s := worker.controller.batching_s(change, key, now):
                     worker.queue.add_at(key, now + delay_s)
                 else:
                     worker.queue.add(key)
 
-    def _changes(self, resource: Resource, news: News) -> Iterator[Change]:
+    def _changes(self, resource: Resource, news: News, *, is_initial: bool) -> Iterator[Change]:
         """Bring the view up to date. An object that is missing after a new beginning was deleted in between."""
         if news.is_new_beginning:
             present = {key_of(each.object) for each in news.events if each.type != "DELETED"}
@@ -227,7 +230,7 @@ class Workers:
         for event in news.events:
             new = None if event.type == "DELETED" else _trimmed(event.object)
             old = self.view.put(resource, key_of(event.object), new)
-            yield Change(resource, event.object if new is None else old, new)
+            yield Change(resource, event.object if new is None else old, new, is_initial)
 
 
 class _Worker:
@@ -260,6 +263,10 @@ class _Worker:
             yield from self._step(key, now, user_agent)
         else:
             self.queue.add_failed(key, now)
+
+    def ignores(self, change: Change, key: Hashable) -> bool:
+        """Return whether a change does not queue a key to which it maps."""
+        return self.controller.ignores(change, self._memory.get(key))
 
     def observe_creation(self, key: Hashable, change: Change) -> None:
         """Wait for one creation less if the key has a new pod that its last step has not created (CreationObserved)."""

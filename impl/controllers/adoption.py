@@ -5,7 +5,7 @@ See pkg/controller/controller_ref_manager.go.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator, Iterable, Iterator
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -75,7 +75,7 @@ def claim(
             yield from _release(owner, resource, value, finalizer, problems)
         else:
             if not has_asked:
-                yield from _check_present(owner, own)
+                yield from check_present(owner, own)
                 has_asked = True
             if (yield from _adopt(owner, resource, value, finalizer, problems)):
                 # The controller continues with the cached version, so its next update conflicts (controller_ref_manager.go).
@@ -93,7 +93,8 @@ def _add_finalizer(value: Object, finalizer: str) -> Object:
     return value | {"metadata": value["metadata"] | {"finalizers": [*finalizers, finalizer]}}
 
 
-def _check_present(owner: Object, resource: Resource) -> Generator[Request, Response, None]:
+def check_present(owner: Object, resource: Resource) -> Generator[Request, Response, None]:
+    """Raise Failed unless a fresh read shows that an owner may adopt (RecheckDeletionTimestamp)."""
     fresh = yield from sent(get(resource.path(*key_of(owner))))
     if fresh["metadata"]["uid"] != owner["metadata"]["uid"] or is_deleted(fresh):
         raise Failed(f"{resource.path(*key_of(owner))}: cannot adopt, as it is being deleted")
@@ -134,17 +135,23 @@ def claimer_keys(kind: str, resource: Resource) -> Keys:
 
     def keys(view: View, change: Change) -> Iterable[Key]:
         namespace = change.value["metadata"]["namespace"]
-        found: dict[Key, None] = {}
-        for value in (change.old, change.new):
-            for owner in (value or {"metadata": {}})["metadata"].get("ownerReferences") or ():
-                if owner.get("controller") and owner["kind"] == kind:
-                    found[Key(namespace, owner["name"])] = None
+        found = dict.fromkeys(resolve_controllers(kind, resource, view, change))
         if change.new is not None and not controller_of(change.new) and _may_be_claimed(change.old, change.new):
             owners = view.select(resource, by_namespace, namespace)
             found |= {key_of(owner): None for owner in owners if selects(owner, change.new)}
         return found
 
     return keys
+
+
+def resolve_controllers(kind: str, resource: Resource, view: View, change: Change) -> Iterator[Key]:
+    """Yield the cached controllers of an object before and after a change. A namesake is none (resolveControllerRef)."""
+    for value in filter(None, (change.old, change.new)):
+        for reference in value["metadata"].get("ownerReferences") or ():
+            if reference.get("controller") and reference["kind"] == kind:
+                owner = view.get(resource, Key(value["metadata"]["namespace"], reference["name"]))
+                if owner is not None and owner["metadata"]["uid"] == reference["uid"]:
+                    yield key_of(owner)
 
 
 def _may_be_claimed(old: Object | None, new: Object) -> bool:

@@ -56,7 +56,9 @@ class Placement:
 def new_pod(daemon_set: Object, hash_: str, node: str) -> Object:
     """A pod that the scheduler can bind to one node only."""
     pod = pod_of(daemon_set["spec"]["template"], daemon_set)
-    labels = labels_of(pod) | {REVISION_LABEL: hash_, GENERATION_LABEL: _generation(daemon_set)}
+    labels = labels_of(pod) | {GENERATION_LABEL: _generation(daemon_set)}
+    if hash_:  # A revision that has lost its labels has none.
+        labels[REVISION_LABEL] = hash_
     affinity = pod["spec"].get("affinity") or {}
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]
     node_affinity = (affinity.get("nodeAffinity") or {}) | {REQUIRED: {"nodeSelectorTerms": terms}}
@@ -67,7 +69,7 @@ def new_pod(daemon_set: Object, hash_: str, node: str) -> Object:
 def is_updated(daemon_set: Object, hash_: str, pod: Object) -> bool:
     """Whether a pod has the present template. One that was adopted has not."""
     labels = labels_of(pod)
-    return labels.get(REVISION_LABEL) == hash_ or labels.get(GENERATION_LABEL) == _generation(daemon_set)
+    return (hash_ != "" and labels.get(REVISION_LABEL) == hash_) or labels.get(GENERATION_LABEL) == _generation(daemon_set)
 
 
 def by_target(pods: Iterable[Object]) -> dict[str, list[Object]]:
@@ -83,9 +85,8 @@ def target_of(pod: Object) -> str:
     """The node for which a pod was made, or ""."""
     required = ((pod["spec"].get("affinity") or {}).get("nodeAffinity") or {}).get(REQUIRED) or {}
     fields = [field for term in required.get("nodeSelectorTerms") or () for field in term.get("matchFields") or ()]
-    return str(
-        pod["spec"].get("nodeName") or next((field["values"][0] for field in fields if field["key"] == "metadata.name"), "")
-    )
+    names = (field["values"][0] for field in fields if field["key"] == "metadata.name" and field["operator"] == "In")
+    return str(pod["spec"].get("nodeName") or next(names, ""))
 
 
 def _age(pod: Object) -> tuple[bool, str, str]:

@@ -14,7 +14,7 @@ from kubeproof.impl.controllers.ties import Pick
 
 
 def repair_history(view: View, daemon_set: Object, pick: Pick) -> Generator[Request, Response, list[Object]]:
-    """Return the revisions, the latest last. Each has a hash, and at most one has the present template."""
+    """Return the revisions, the latest last. Each has a hash, and only the last may have the present template."""
     history = yield from history_of(view, daemon_set, DAEMON_SETS)
     for position, revision in enumerate(history):
         if REVISION_LABEL not in labels_of(revision):
@@ -26,8 +26,12 @@ def repair_history(view: View, daemon_set: Object, pick: Pick) -> Generator[Requ
     if len(equal) > 1:
         duplicates = yield from _delete_duplicates(view, daemon_set, equal, pick)
         history = [revision for revision in history if revision not in duplicates]
-    # The present revision gets a new number even if an old one only has the same.
-    return sorted(history, key=lambda revision: (revision["revision"], revision["data"] != data))
+    old = [revision for revision in history if revision["data"] != data]
+    present = [revision for revision in history if revision["data"] == data]
+    number = max((revision["revision"] for revision in old), default=0) + 1
+    if present and present[0]["revision"] < number:
+        present = [(yield from sent(replace(CONTROLLER_REVISIONS.path(*key_of(present[0])), present[0] | {"revision": number})))]
+    return old + present
 
 
 def _delete_duplicates(

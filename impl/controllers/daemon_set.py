@@ -30,7 +30,7 @@ from kubeproof.impl.client.view import Key, View, by_node, key_of
 from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of
 from kubeproof.impl.controllers.batches import create_slowly
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
-from kubeproof.impl.controllers.daemon_pods import Fit, Placement, by_target, is_updated, new_pod
+from kubeproof.impl.controllers.daemon_pods import Fit, Placement, by_target, is_updated, new_pod, target_of
 from kubeproof.impl.controllers.daemon_revisions import repair_history
 from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_outdated, surge_of
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
@@ -43,6 +43,8 @@ BURST = 250
 """The most pods that one step creates or deletes."""
 FIRST_DELAY_S, DELAY_MAX_S = 1.0, 900.0
 """How long a failed pod stays before it is replaced, when the one before it has failed too. It doubles each time."""
+EXPECTATION_S = 300
+"""ExpectationsTimeout."""
 
 NOT_COUNTED = ("collisionCount", "conditions")
 """The fields of the status that a count of the pods leaves as they are."""
@@ -66,11 +68,24 @@ class Backoff(NamedTuple):
     delay_s: float
 
 
-class Memory(NamedTuple):
-    """A change of the DaemonSet lets all failed pods go at once."""
+class Stall(NamedTuple):
+    """The deletion of a pod that is terminating already causes no event, so the controller expects one in vain.
 
-    generation: int = 0
+    It only writes the status, until any terminating pod changes or the expectation expires. That alone starts no step.
+    """
+
+    until: float
+    terminating: frozenset[tuple[str, str]]
+    """The names and versions of the terminating pods."""
+
+
+class Memory(NamedTuple):
+    """The backoffs belong to one observed generation of one DaemonSet (failedPodsBackoffKey)."""
+
+    uid: str
+    generation: int
     backoffs: tuple[Backoff, ...] = ()
+    stall: Stall | None = None
 
 
 def _reconcile(
@@ -98,29 +113,37 @@ def _reconcile(
     placement = Placement(daemon_set, bugs)
     fits = {node["metadata"]["name"]: placement.fit(node) for node in view.all(NODES)}
     daemons = Daemons(daemon_set, hash_, fits, by_target(found), now)
-    memory = _without_outdated(memory, daemon_set, now)
-    changes, backoffs = _correct(daemons, {each.node: each for each in memory.backoffs}, pick)
-    if stage is not Stage.MANAGE:
-        changes = Changes([], [])
-    is_rolling = daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
-    if is_rolling and stage in (Stage.MANAGE, Stage.UPDATE) and not any(changes):
-        changes = replace_outdated(daemons, pick)
-    if len(changes.missing) > 1:
-        # Nodes come in the order of a map, which decides who gets a pod before a batch fails.
-        changes = changes._replace(missing=[*pick(changes.missing, len(changes.missing))])
-    created, problem = yield from _apply(daemons, changes)
-    if not problem and stage is not Stage.STATUS:
-        try:
+    memory = _without_outdated(memory, daemon_set, found, now)
+    if memory.stall:
+        stage = Stage.STATUS
+    backoffs = {each.node: each for each in memory.backoffs}
+    changes, waits = _correct(daemons, backoffs, pick) if stage is Stage.MANAGE else (Changes([], []), [])
+    created: list[Object] = []
+    try:
+        is_rolling = daemon_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
+        if is_rolling and stage in (Stage.MANAGE, Stage.UPDATE) and not any(changes):
+            changes = replace_outdated(daemons, pick)
+        created, problem = yield from _apply(daemons, changes, pick)
+        if not problem and any(map(is_deleted, changes.surplus)):
+            memory = memory._replace(stall=Stall(now + EXPECTATION_S, _list_terminating(found)))
+        if not problem and stage is not Stage.STATUS:
             yield from _clean_up(daemon_set, [each for each in history if each["data"] != latest["data"]], found)
-        except Failed as error:
-            problem = str(error)
+    except Failed as error:
+        problem = str(error)
     # updateDaemonSetStatus reads the cache again, which usually has the new pods by then.
     status = _status(daemons._replace(pods=by_target([*found, *created])))
-    yield from _write_status(daemon_set, status, stage)
-    waits = [each.since + each.delay_s - now for each in backoffs]
-    waits.append(available_in_s(found, daemon_set["spec"].get("minReadySeconds", 0), now) or 0)
-    after_s = min((wait for wait in waits if wait > 0), default=None)
-    return Next(memory._replace(backoffs=tuple(sorted(backoffs))), after_s, has_failed=bool(problem))
+    try:
+        yield from _write_status(daemon_set, status, stage)
+    except Failed as error:
+        problem = str(error)
+    else:
+        min_ready_s = daemon_set["spec"].get("minReadySeconds", 0)
+        if min_ready_s and status["numberReady"] != status.get("numberAvailable", 0):
+            waits.append(min_ready_s)  # It polls, and does not compute when a pod becomes available.
+        elif ripe_in_s := available_in_s(found, min_ready_s, now):
+            waits.append(ripe_in_s + 1)  # The status omits the new pod of a surge. This stands for the timer of updatePod.
+    memory = memory._replace(backoffs=tuple(sorted(backoffs.values())))
+    return Next(memory, min(waits, default=None), has_failed=bool(problem))
 
 
 def _write_status(daemon_set: Object, status: Object, stage: Stage) -> Work:
@@ -147,17 +170,18 @@ def _count_collision(daemon_set: Object) -> Work:
 
 def _clean_up(daemon_set: Object, old: Sequence[Object], pods: Iterable[Object]) -> Work:
     """Delete old revisions. Unlike those of a StatefulSet, the used ones count towards the limit (cleanupHistory)."""
-    live = {labels_of(pod).get(REVISION_LABEL) for pod in pods}
+    live = {labels_of(pod).get(REVISION_LABEL) for pod in pods if target_of(pod)} - {""}
     used = [each for each in old if labels_of(each).get(REVISION_LABEL) in live]
     yield from forget(old, used, max(0, daemon_set["spec"]["revisionHistoryLimit"] - len(used)))
 
 
-def _correct(daemons: Daemons, backoffs: dict[str, Backoff], pick: Pick) -> tuple[Changes, Iterable[Backoff]]:
-    """Create pods where one is missing, and delete those that are too much, have ended, or no longer belong there."""
-    missing, surplus = (
-        [],
-        [pod for node, pods in daemons.pods.items() if node not in daemons.fits for pod in pods if not _bound(pod)],
-    )
+def _correct(daemons: Daemons, backoffs: dict[str, Backoff], pick: Pick) -> tuple[Changes, list[float]]:
+    """Create pods where one is missing, and delete those that are too much, have ended, or no longer belong there.
+
+    It advances the backoffs, and also returns the delays of those that keep a failed pod.
+    """
+    missing, waits = [], []
+    surplus = [pod for node, pods in daemons.pods.items() if node not in daemons.fits for pod in pods if not _bound(pod)]
     for node, fit in daemons.fits.items():
         pods = daemons.pods.get(node, [])
         present = [pod for pod in pods if not is_deleted(pod)]
@@ -174,10 +198,12 @@ def _correct(daemons: Daemons, backoffs: dict[str, Backoff], pick: Pick) -> tupl
             if old is None or old.since + old.delay_s <= daemons.now:
                 backoffs[node] = Backoff(node, daemons.now, min(old.delay_s * 2, DELAY_MAX_S) if old else FIRST_DELAY_S)
                 surplus.append(pod)
+            else:
+                waits.append(old.delay_s)  # The whole delay, and not what is left of it (podsShouldBeOnNode).
         if fit.runs and not (running if surge_of(daemons) else pods):
             missing.append(node)
         surplus += _twins(daemons, running)
-    return Changes(missing, surplus), backoffs.values()
+    return Changes(missing, surplus), waits
 
 
 def _twins(daemons: Daemons, running: Sequence[Object]) -> list[Object]:
@@ -190,10 +216,13 @@ def _twins(daemons: Daemons, running: Sequence[Object]) -> list[Object]:
     return [*new[1:], *old[0 if goes else 1 :]]
 
 
-def _apply(daemons: Daemons, changes: Changes) -> Generator[Request, Response, tuple[list[Object], str]]:
+def _apply(daemons: Daemons, changes: Changes, pick: Pick) -> Generator[Request, Response, tuple[list[Object], str]]:
     """Create and delete pods. Returns the new ones, and the message of a failure or ""."""
     path = PODS.path(daemons.daemon_set["metadata"]["namespace"])
-    requests = [create(path, new_pod(daemons.daemon_set, daemons.hash, node)) for node in changes.missing[:BURST]]
+    missing: Sequence[str] = changes.missing
+    if len(missing) > 1:
+        missing = pick(missing, len(missing))  # The order of a map decides who gets a pod before a batch fails.
+    requests = [create(path, new_pod(daemons.daemon_set, daemons.hash, node)) for node in missing[:BURST]]
     created, problem = yield from create_slowly(requests)
     for pod in changes.surplus[:BURST]:
         response = yield delete_by_name(PODS.path(*key_of(pod)))
@@ -226,11 +255,19 @@ def _status(daemons: Daemons) -> Object:
     )
 
 
-def _without_outdated(memory: Memory | None, daemon_set: Object, now: float) -> Memory:
-    generation = daemon_set["metadata"]["generation"]
-    if memory is None or memory.generation != generation:
-        return Memory(generation)
-    return Memory(generation, tuple([each for each in memory.backoffs if now < each.since + 2 * DELAY_MAX_S]))
+def _without_outdated(memory: Memory | None, daemon_set: Object, pods: list[Object], now: float) -> Memory:
+    uid, generation = daemon_set["metadata"]["uid"], daemon_set["status"].get("observedGeneration", 0)
+    if memory is None or memory.uid != uid:
+        return Memory(uid, generation)
+    backoffs = [each for each in memory.backoffs if memory.generation == generation and now < each.since + 2 * DELAY_MAX_S]
+    stall = memory.stall
+    if stall and (now > stall.until or stall.terminating != _list_terminating(pods)):
+        stall = None
+    return Memory(uid, generation, tuple(backoffs), stall)
+
+
+def _list_terminating(pods: list[Object]) -> frozenset[tuple[str, str]]:
+    return frozenset((pod["metadata"]["name"], pod["metadata"].get("resourceVersion", "")) for pod in pods if is_deleted(pod))
 
 
 def _bound(pod: Object) -> bool:

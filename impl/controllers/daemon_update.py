@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.daemon_pods import Fit, is_updated
 from kubeproof.impl.controllers.limits import pods_of_limit
@@ -51,23 +52,30 @@ def surge_of(daemons: Daemons) -> int:
 
 
 def replace_outdated(daemons: Daemons, pick: Pick) -> Changes:
-    """The next changes of a rolling update. Old pods that are not available are replaced whatever the limits are."""
+    """The next changes of a rolling update. Unavailable old pods are replaced whatever the limits are. Raises Failed."""
     total = sum(fit.runs for fit in daemons.fits.values())
     surge, unavailable = daemons.limit("maxSurge", total), daemons.limit("maxUnavailable", total)
     nodes = {*daemons.pods, *[node for node, fit in daemons.fits.items() if fit.runs]}
     pairs = {node: _old_and_new(daemons, node) for node in sorted(nodes, reverse=True)}  # Kubernetes takes them in any order
+    # A node with several old or several new pods is left to the next correction, and counts against the limit.
+    single = {node: pair for node, pair in pairs.items() if pair is not None}
+    crowded = len(pairs) - len(single)
     if surge:
-        return _create_first(daemons, pairs, surge, total, pick)
-    return _delete_first(daemons, pairs, unavailable or 1, pick)
+        return _create_first(daemons, single, surge - crowded, total, pick)
+    if total and not unavailable:
+        unavailable = 1
+    return _delete_first(daemons, single, unavailable - crowded, pick)
 
 
 Pair = tuple[Object | None, Object | None]
 
 
-def _old_and_new(daemons: Daemons, node: str) -> Pair:
-    """The old and the new pod of a node that are not being deleted."""
+def _old_and_new(daemons: Daemons, node: str) -> Pair | None:
+    """The old and the new pod of a node that are not being deleted, or None if it has several of one sort."""
     pods = [pod for pod in daemons.pods.get(node, ()) if not is_deleted(pod)]
     old, new = [pod for pod in pods if not daemons.is_new(pod)], [pod for pod in pods if daemons.is_new(pod)]
+    if len(old) > 1 or len(new) > 1:
+        return None
     return old[0] if old else None, new[0] if new else None
 
 
@@ -99,7 +107,9 @@ def _create_first(daemons: Daemons, pairs: dict[str, Pair], limit: int, total: i
                 surplus.append(old)
             else:
                 waiting += 1
-        elif not daemons.fits.get(node, Fit(runs=False, stays=True)).runs:
+        elif node not in daemons.fits:
+            raise Failed(f"the node {node} of an old pod does not exist")
+        elif not daemons.fits[node].runs:
             (unneeded if daemons.is_available(old) else surplus).append(old)
         else:
             (others if daemons.is_available(old) else urgent).append(node)

@@ -13,11 +13,12 @@ counted, Complete or Failed follows.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Hashable, Iterable
 from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.conditions import has_condition
 from kubeproof.impl.client.controller import (
     Change,
     Controller,
@@ -35,7 +36,7 @@ from kubeproof.impl.client.requests import JOBS, PODS, Object, delete_by_name, r
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.client.work_queue import Retries
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, list_orphans
+from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, list_orphans, selects
 from kubeproof.impl.controllers.job_indexes import shown_indexes
 from kubeproof.impl.controllers.job_pods import FINALIZER, Backoff, consequence, has_failed, index_of, is_indexed, is_tracked
 from kubeproof.impl.controllers.job_progress import (
@@ -56,6 +57,7 @@ from kubeproof.impl.release import Behaviour, Release
 NAME = "kubernetes.io/job-controller"
 """The value of managedBy for this controller."""
 FINAL = {SUCCESS: "Complete", FAILURE: "Failed"}
+FLUSHED = ("active", "ready", "terminating", "completedIndexes", "failedIndexes", "conditions")
 BATCH_S = 1.0
 """The changes of so long a time are handled in one step (SyncJobBatchPeriod)."""
 RETRIES = Retries(first_s=1, longest_s=60)
@@ -80,6 +82,15 @@ class Expectations(NamedTuple):
 SATISFIED = Expectations()
 
 
+class Count(NamedTuple):
+    """How far the counting of pods has come in a step."""
+
+    is_flushed: bool = False
+    """Whether the first status was written. Only then do the new failures stay in the backoff (updateBackoffRecord)."""
+    has_failed: bool = False
+    is_finished: bool = False
+
+
 def _reconcile(
     pick: Pick, expected: Expectations, view: View, memory: Backoff | Finished | None, key: Key | tuple[str, Key], now: float
 ) -> Step:
@@ -98,7 +109,8 @@ def _reconcile(
     if "startTime" not in job["status"] and not job["spec"].get("suspend"):
         job = job | {"status": job["status"] | {"startTime": timestamp(now)}}
     progress = progress_of(job, pods)
-    backoff = (memory if isinstance(memory, Backoff) else Backoff()).after(progress.new_successes, progress.new_failures)
+    old_backoff = memory if isinstance(memory, Backoff) else Backoff()
+    backoff = old_backoff.after(progress.new_successes, progress.new_failures)
     verdict, outcome = verdict_of(progress, now), Outcome()
     may_scale = not is_deleted(job) and not expected.has_pods
     may_complete = not (verdict and expected.has_pods)
@@ -114,20 +126,23 @@ def _reconcile(
         verdict = Verdict(SUCCESS, "CompletionsReached", "Reached expected number of succeeded pods")
     counts = {
         "active": active,
-        "ready": sum(map(is_ready, progress.active)) - sum(map(is_ready, outcome.deleted)),
+        "ready": sum(map(is_ready, progress.active)) - outcome.unready,
         "terminating": sum(map(is_terminating, pods)) + len(outcome.deleted),
     }
     status = _with_suspension(job, now, view.release) if verdict is None and may_scale else job["status"]
-    if is_finished((yield from _count(progress, status | counts, verdict, now))):
+    count = yield from _count(progress, status | counts, verdict, now)
+    if count.is_finished:
         return Next(finished)
-    waits = [wait for wait in (outcome.after_s, deadline_in_s(job, now)) if wait]
-    return Next(backoff, min(waits, default=None), has_failed=bool(outcome.problem))
+    waits = [wait for wait in (outcome.after_s and max(outcome.after_s, BATCH_S), deadline_in_s(job, now)) if wait]
+    memory = backoff if count.is_flushed else old_backoff
+    return Next(memory, min(waits, default=None), has_failed=bool(outcome.problem) or count.has_failed)
 
 
 def _list_candidates(view: View, job: Object) -> list[Object]:
-    """Return the pods of a Job, and the orphans. Their outlines are enough, unless their nodes may decide which one goes."""
+    """Return the pods of a Job, and the orphans. Their outlines are enough, unless their nodes or their sidecars may matter."""
     outlines = view.project(PODS, by_controller, job["metadata"]["uid"], outline)
-    if list_orphans(view, PODS, job) or may_have_surplus(progress_of(job, outlines)):
+    has_init_containers = any(pod["status"].get("initContainerStatuses") for pod in outlines)
+    if list_orphans(view, PODS, job) or has_init_containers or may_have_surplus(progress_of(job, outlines)):
         return candidates(view, PODS, job)
     return outlines
 
@@ -136,7 +151,7 @@ def _drop_finalizers(pod: Object) -> Object:
     return pod | {"metadata": pod["metadata"] | {"finalizers": []}}
 
 
-def _end(pods: Iterable[Object]) -> Scaling:
+def _end(pods: list[Object]) -> Scaling:
     """Delete the pods of a Job that is decided. They are counted: as failed, unless it has succeeded."""
     deleted, problem = [], ""
     for pod in pods:
@@ -145,35 +160,41 @@ def _end(pods: Iterable[Object]) -> Scaling:
             deleted.append(pod)
         else:
             problem = problem or str(response.body.get("message"))
-    return Outcome(deleted=tuple(deleted), problem=problem)
+    return Outcome(deleted=tuple(deleted), problem=problem, unready=sum(map(is_ready, pods)))
 
 
-def _count(progress: Progress, status: Object, verdict: Verdict | None, now: float) -> Generator[Request, Response, Object]:
-    """Count the pods that have ended, and then end the Job if it is decided and has no pods left. Returns the Job."""
+def _count(progress: Progress, status: Object, verdict: Verdict | None, now: float) -> Generator[Request, Response, Count]:
+    """Count the pods that have ended, and then end the Job if it is decided and has no pods left."""
     leaving = [pod for pod in progress.pods if is_tracked(pod) and _may_leave(progress, pod, verdict)]
     present = {pod["metadata"]["uid"] for pod in progress.pods if is_tracked(pod)}
     status = _without_counted(status, present)
     status = _with_uncounted(progress, status, leaving, verdict)
-    if verdict and condition(progress.job, verdict.type) is None:
-        status = _with_condition(status, verdict.type, "True", verdict.reason, verdict.message, now)
-    job = yield from _written(progress.job, status)
-    problem = ""
+    if verdict and (condition(progress.job, verdict.type) or {}).get("status") != "True":
+        # It is appended even after one of its type that is not true (trackJobStatusAndRemoveFinalizers).
+        decided = _new_condition(verdict.type, "True", verdict.reason, verdict.message, now)
+        status = status | {"conditions": [*(status.get("conditions") or ()), decided]}
+    try:
+        job = yield from _written(progress.job, status)
+    except Failed:
+        return Count(has_failed=True)
+    count = Count(is_flushed=job is not progress.job)
     for pod in leaving:
         response = yield untracked(pod)
         if response.code < 400 or response.code == 404:
             present.discard(pod["metadata"]["uid"])
         else:
-            problem = problem or str(response.body.get("message"))
-    status = _without_counted(job["status"], present)
-    if problem:
-        # The Job does not end while a pod keeps its finalizer (flushUncountedAndRemoveFinalizers).
-        yield from _written(job, status)
-        raise Failed(problem)
-    if verdict and not any((status.get("uncountedTerminatedPods") or {}).values()) and not status["terminating"]:
+            count = count._replace(has_failed=True)
+    status = _without_counted(status, present)
+    # The Job does not end while a pod keeps its finalizer (flushUncountedAndRemoveFinalizers).
+    if verdict and not count.has_failed and not status["uncountedTerminatedPods"] and not status["terminating"]:
         status = _with_condition(status, FINAL[verdict.type], "True", verdict.reason, verdict.message, now)
         if verdict.type == SUCCESS:
             status = status | {"completionTime": timestamp(now)}
-    return (yield from _written(job, status))
+    try:
+        job = yield from _written(job, status)
+    except Failed:
+        return count._replace(has_failed=True)
+    return count._replace(is_finished=is_finished(job))
 
 
 def _may_leave(progress: Progress, pod: Object, verdict: Verdict | None) -> bool:
@@ -215,40 +236,57 @@ def _without_counted(status: Object, present: set[str]) -> Object:
 
 
 def _written(job: Object, status: Object) -> Generator[Request, Response, Object]:
+    """Write a status if that is needed, and return the Job. Raises Failed."""
     shown = {
         name: each
         for name, each in status.items()
         if each or name in ("ready", "terminating", "uncountedTerminatedPods", "failedIndexes")
     }
-    if shown == job["status"]:
+    if _list_reasons(shown) == _list_reasons(job["status"]):
         return job
     written = yield from sent(replace(f"{JOBS.path(*key_of(job))}/status", job | {"status": shown}))
     return written | {"status": shown}
 
 
+def _list_reasons(status: Object) -> list[object]:
+    """Return the parts of a status whose change makes the controller write it (needsFlush). The others only go with them."""
+    return [status.get("uncountedTerminatedPods") or {}, *map(status.get, FLUSHED)]
+
+
 def _with_suspension(job: Object, now: float, release: Release) -> Object:
     """The time of a suspended Job stands still: it begins anew when it is resumed."""
-    status: Object = job["status"]
-    shown = condition(job, "Suspended")
+    old: Object = job["status"]
     if job["spec"].get("suspend"):
-        if shown is None or shown["status"] != "True":
-            if release.has(Behaviour.SUSPENSION_CLEARS_START_TIME):
-                status = {name: each for name, each in status.items() if name != "startTime"}
-            return _with_condition(status, "Suspended", "True", "JobSuspended", "Job suspended", now)
-    elif shown and shown["status"] == "True":
-        return _with_condition(status, "Suspended", "False", "JobResumed", "Job resumed", now) | {"startTime": timestamp(now)}
-    return status
+        status = _with_condition(old, "Suspended", "True", "JobSuspended", "Job suspended", now)
+        if status is not old and release.has(Behaviour.SUSPENSION_CLEARS_START_TIME):
+            status.pop("startTime", None)
+        return status
+    status = _with_condition(old, "Suspended", "False", "JobResumed", "Job resumed", now)
+    return old if status is old else status | {"startTime": timestamp(now)}
 
 
 def _with_condition(status: Object, type_: str, value: str, reason: str, message: str, now: float) -> Object:
+    """Replace the first condition of a type if it differs in more than its times, or add one (ensureJobConditionStatus)."""
+    conditions = status.get("conditions") or []
+    for position, old in enumerate(conditions):
+        if old["type"] == type_:
+            if (old["status"], old.get("reason", ""), old.get("message", "")) == (value, reason, message):
+                return status
+            new = _new_condition(type_, value, reason, message, now)
+            return status | {"conditions": [*conditions[:position], new, *conditions[position + 1 :]]}
+    if value == "False":
+        return status
+    return status | {"conditions": [*conditions, _new_condition(type_, value, reason, message, now)]}
+
+
+def _new_condition(type_: str, value: str, reason: str, message: str, now: float) -> Object:
     times = {"lastProbeTime": timestamp(now), "lastTransitionTime": timestamp(now)}
-    new = {"type": type_, "status": value, "reason": reason, "message": message, **times}
-    return status | {"conditions": [*[each for each in status.get("conditions") or () if each["type"] != type_], new]}
+    return {"type": type_, "status": value, "reason": reason, "message": message, **times}
 
 
 def is_finished(job: Object) -> bool:
     """Whether a Job has ended and all its pods are counted."""
-    return any((found := condition(job, type_)) and found["status"] == "True" for type_ in FINAL.values())
+    return has_condition(job, "Complete") or has_condition(job, "Failed")
 
 
 # ---- pods without a Job that would count them
@@ -265,6 +303,8 @@ def _is_abandoned(view: View, pod: Object) -> bool:
     owner = next((each for each in pod["metadata"].get("ownerReferences") or () if each.get("controller")), None)
     if owner is None:
         return True
+    if owner["apiVersion"] != "batch/v1":
+        return False
     job = view.get(JOBS, Key(pod["metadata"]["namespace"], owner["name"])) if owner["kind"] == "Job" else None
     if job is None or job["metadata"]["uid"] != owner["uid"]:
         return bool(owner["kind"] == "Job")
@@ -274,9 +314,9 @@ def _is_abandoned(view: View, pod: Object) -> bool:
 def _job_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
     """The Job, and its pods if it does not count them any more."""
     yield from own_key(view, change)
-    if change.new is None or is_finished(change.new):
-        for pod in view.select(PODS, by_controller, change.value["metadata"]["uid"]):
-            if is_tracked(pod):
+    if change.new is None or (change.old and is_finished(change.new)):
+        for pod in candidates(view, PODS, change.value):
+            if is_tracked(pod) and selects(change.value, pod):
                 yield "pod", key_of(pod)
 
 
@@ -291,11 +331,16 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
         yield "pod", key_of(pod)
 
 
-def _batching_s(change: Change) -> float:
-    """Return the delay of a change: only a Job that is new, deleted, finished or has a new spec is handled immediately."""
-    resource, old, new = change
-    if resource == PODS:
-        return BATCH_S if controller_of(change.value) else 0
+def _batching_s(change: Change, key: Hashable, _now: float) -> float:
+    """Return the delay of a key: a Job is handled immediately only if it is new, deleted, finished or has a new spec.
+
+    So an orphan loses its finalizer first, and gets it back when its Job adopts it.
+    """
+    old, new = change.old, change.new
+    if not isinstance(key, Key):
+        return 0
+    if change.resource == PODS:
+        return BATCH_S
     if old is None or new is None or is_finished(new) or old["metadata"]["generation"] != new["metadata"]["generation"]:
         return 0
     return BATCH_S

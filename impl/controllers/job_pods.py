@@ -86,18 +86,24 @@ def _matching_condition(pod: Object, patterns: Iterable[Object]) -> str:
 
 def ended_at(pod: Object) -> float:
     """When the last container of a pod ended; if that is unknown, when it became unready, was deleted, or was created."""
-    ends = [
-        ((each.get("state") or {}).get("terminated") or {}).get("finishedAt")
-        for each in pod["status"].get("containerStatuses") or ()
-    ]
+    status = pod["status"]
+    ends = [*map(_finished_at, status.get("containerStatuses") or ())]
+    if not all(ends):
+        ends = []  # The sidecars may still give a time (getFinishTimeFromContainers).
+    sidecars = {each["name"] for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always"}
+    ends += [_finished_at(each) for each in status.get("initContainerStatuses") or () if each["name"] in sidecars]
     if ends and all(ends):
-        return max(map(seconds, filter(None, ends)))
+        return max(map(seconds, ends))
     ready = condition(pod, "Ready")
     if ready and ready["status"] == "False" and ready.get("lastTransitionTime"):
         return seconds(ready["lastTransitionTime"])
     if is_deleted(pod):
         return seconds(pod["metadata"]["deletionTimestamp"]) - int(pod["metadata"].get("deletionGracePeriodSeconds", 0))
     return seconds(pod["metadata"]["creationTimestamp"])
+
+
+def _finished_at(container_status: Object) -> str:
+    return str(((container_status.get("state") or {}).get("terminated") or {}).get("finishedAt") or "")
 
 
 class Backoff(NamedTuple):

@@ -111,7 +111,7 @@ def verdict_of(progress: Progress, now: float) -> Verdict | None:
     if progress.has_limit_per_index and progress.failed_indexes:
         if len(progress.failed_indexes) > spec.get("maxFailedIndexes", 2**31):
             return Verdict(FAILURE, "MaxFailedIndexesExceeded", "Job has exceeded the specified maximal number of failed indexes")
-        if len(progress.failed_indexes | progress.succeeded_indexes) >= spec["completions"]:
+        if len(progress.failed_indexes) + len(progress.succeeded_indexes) >= spec["completions"]:
             return Verdict(FAILURE, "FailedIndexes", "Job has failed indexes")
     return _by_success_policy(progress)
 

@@ -24,7 +24,7 @@ from kubeproof.impl.controllers.job_pods import (
     waits_for_the_end,
 )
 from kubeproof.impl.controllers.job_progress import Progress
-from kubeproof.impl.controllers.pods import is_terminating, pod_of
+from kubeproof.impl.controllers.pods import is_ready, is_terminating, pod_of
 
 BURST = 500
 """The most pods that one step creates or deletes."""
@@ -39,6 +39,8 @@ class Outcome(NamedTuple):
     deleted: tuple[Object, ...] = ()
     after_s: float | None = None
     problem: str = ""
+    unready: int = 0
+    """The ready pods whose deletion was sent. They no longer count as ready, even if it has failed."""
 
 
 Scaling = Generator[Request, Response, Outcome]
@@ -82,16 +84,17 @@ def _wanted(progress: Progress) -> int:
 
 def remove(pods: Sequence[Object]) -> Scaling:
     """Delete pods that are not to count as failed: each loses its finalizer first."""
-    deleted, problem = [], ""
+    deleted, problem, unready = [], "", 0
     for pod in pods:
         response = (yield untracked(pod)) if is_tracked(pod) else None
         if response is None or response.code < 400:
             response = yield delete_by_name(PODS.path(*key_of(pod)))
+            unready += is_ready(pod)
         if response.code < 400 or response.code == 404:
             deleted.append(pod)
         else:
             problem = problem or str(response.body.get("message"))
-    return Outcome(deleted=tuple(deleted), problem=problem)
+    return Outcome(deleted=tuple(deleted), problem=problem, unready=unready)
 
 
 def untracked(pod: Object) -> Request:
@@ -128,8 +131,9 @@ def _create(job: Object, pods: Sequence[Object]) -> Scaling:
 
 def _new_pod(job: Object, prefix: str = "") -> Object:
     pod = pod_of(job["spec"]["template"], job, prefix)
-    finalizers = pod["metadata"].get("finalizers") or []
-    return pod | {"metadata": pod["metadata"] | {"finalizers": [each for each in finalizers if each != FINALIZER] + [FINALIZER]}}
+    if not is_tracked(pod):
+        pod["metadata"]["finalizers"] = [*pod["metadata"].get("finalizers", ()), FINALIZER]
+    return pod
 
 
 def _new_indexed_pod(progress: Progress, index: int) -> Object:

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Sequence
 
+from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.patches.strategic_merge import strategic_merge_patched
 from kubeproof.impl.apiserver.registry import pod_template
-from kubeproof.impl.apiserver.schema import NotDecodable, decode, encode
-from kubeproof.impl.client.controller import Failed, sent
+from kubeproof.impl.apiserver.schema import NotDecodable, decode, encode, type_named
+from kubeproof.impl.client.controller import Failed, Work, sent
+from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     STATEFUL_SETS,
@@ -16,10 +19,11 @@ from kubeproof.impl.client.requests import (
     create,
     delete_by_name,
     get,
+    patch,
     replace,
 )
 from kubeproof.impl.client.view import View, key_of
-from kubeproof.impl.controllers.adoption import candidates, claim, selects
+from kubeproof.impl.controllers.adoption import candidates, check_present, claim, selects
 from kubeproof.impl.controllers.pods import reference_to
 
 REVISION_LABEL = "controller-revision-hash"
@@ -28,12 +32,24 @@ REVISION_LABEL = "controller-revision-hash"
 
 def history_of(view: View, owner: Object, resource: Resource) -> Generator[Request, Response, list[Object]]:
     """The revisions of an owner, the latest last."""
-    listed = candidates(view, CONTROLLER_REVISIONS, owner)
+    found = candidates(view, CONTROLLER_REVISIONS, owner)
     if resource == STATEFUL_SETS:
         # It lists them by its selector, and so never releases one (ListControllerRevisions).
-        listed = [each for each in listed if selects(owner, each)]
-    found = yield from claim(owner, resource, CONTROLLER_REVISIONS, listed)
+        found = [each for each in found if selects(owner, each)]
+        yield from _adopt_all(owner, [each for each in found if not controller_of(each)])
+    else:
+        found = yield from claim(owner, resource, CONTROLLER_REVISIONS, found)
     return sorted(found, key=lambda each: (each["revision"], each["metadata"]["creationTimestamp"], each["metadata"]["name"]))
+
+
+def _adopt_all(stateful_set: Object, orphans: list[Object]) -> Work:
+    """Adopt revisions, even terminating ones. Any failure stops the step, also of a terminating owner (adoptOrphanRevisions)."""
+    if orphans:
+        yield from check_present(stateful_set, STATEFUL_SETS)
+    for orphan in orphans:
+        uid = orphan["metadata"]["uid"]
+        metadata = {"uid": uid, "ownerReferences": [reference_to(stateful_set)]}
+        yield from sent(patch(CONTROLLER_REVISIONS.path(*key_of(orphan)), uid, {"metadata": metadata}))
 
 
 def data_of(owner: Object) -> Object:
@@ -46,17 +62,21 @@ def template_in(revision: Object) -> Object:
     return {name: each for name, each in revision["data"]["spec"]["template"].items() if name != "$patch"}
 
 
-def decode_revision(revision: Object) -> Object:
-    """Return the revision of a StatefulSet with its template decoded and defaulted, if that is possible (ApplyRevision).
+def apply_revision(stateful_set: Object, revision: Object) -> Object | None:
+    """Return a StatefulSet patched with the data of a revision, or None if that is impossible (ApplyRevision).
 
-    An older release has written it without later defaults, and up to 1.33 with `creationTimestamp: null`.
+    Its template is decoded and defaulted. An older release has written it without later defaults, and up to 1.33 with
+    `creationTimestamp: null`.
     """
+    if revision["data"] == data_of(stateful_set):
+        return stateful_set
     try:
-        value, _ = decode(revision["data"], "apps/v1", "StatefulSet")
-    except NotDecodable:
-        return revision
+        patched = strategic_merge_patched(stateful_set, revision["data"], type_named("apps.v1.StatefulSet"))
+        value, _ = decode(patched, "apps/v1", "StatefulSet")
+    except (ApiError, NotDecodable):
+        return None
     pod_template.default(value["spec"]["template"])
-    return revision | {"data": data_of(encode(value | {"apiVersion": "apps/v1", "kind": "StatefulSet"}))}
+    return encode(value | {"apiVersion": "apps/v1", "kind": "StatefulSet"})
 
 
 def latest_revision(

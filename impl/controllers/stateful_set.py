@@ -39,12 +39,11 @@ from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, outline, phase, pod_of
 from kubeproof.impl.controllers.revisions import (
     REVISION_LABEL,
+    apply_revision,
     data_of,
-    decode_revision,
     forget,
     history_of,
     latest_revision,
-    template_in,
 )
 from kubeproof.impl.controllers.template_hash import Hashed, keep, revision_hash
 from kubeproof.impl.controllers.volume_claims import belong_to_former_pod, claim_names, create_claims, own_claims, with_claims
@@ -135,7 +134,14 @@ def _reconcile(
     pods = {ordinal_of(pod): pod for pod in found}
     pods.pop(NO_ORDINAL, None)
     is_semantic &= view.release.has(Behaviour.REVISIONS_COMPARED_DECODED)
-    latest, collisions = yield from _find_latest(stateful_set, history, hashed, is_semantic=is_semantic)
+    used = {labels_of(pod).get(REVISION_LABEL) for pod in found}
+    in_use = [each for each in history if each["metadata"]["name"] in used]
+    history_limit = stateful_set["spec"]["revisionHistoryLimit"]
+    try:
+        latest, collisions = yield from _find_latest(stateful_set, history, hashed, is_semantic=is_semantic)
+    except Failed:
+        yield from forget(history, in_use, history_limit)  # Not even the current revision is spared then (UpdateStatefulSet).
+        raise
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
     situation = Situation(stateful_set, current, latest, pods, now, view.release)
@@ -152,14 +158,17 @@ def _reconcile(
     if _is_inconsistent(stateful_set["status"], status):
         response = yield from _write_status(view, stateful_set, status)
         has_failed |= response.code >= 400
-    used = {labels_of(pod).get(REVISION_LABEL) for pod in found}
-    in_use = [each for each in history if each["metadata"]["name"] in used]
-    yield from forget(history, [current, latest, *in_use], stateful_set["spec"]["revisionHistoryLimit"])
-    return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
+    yield from forget(history, [current, latest, *in_use], history_limit)
+    min_ready_s = stateful_set["spec"].get("minReadySeconds", 0)
+    if view.release.has(Behaviour.STATEFUL_AVAILABILITY_TIMED):
+        return Next(after_s=available_in_s(found, min_ready_s, now), has_failed=has_failed)
+    if min_ready_s and not has_failed and status["availableReplicas"] != stateful_set["spec"]["replicas"]:
+        return Next(after_s=min_ready_s)
+    return Next(has_failed=has_failed)
 
 
 def _list_candidates(view: View, stateful_set: Object) -> list[Object]:
-    """Return the pods of a StatefulSet, and the orphans. Only those that `_restore_identity` may update must be whole."""
+    """Return the pods of a StatefulSet, and the orphans. Only those that `_sustain` may send must be whole."""
     if stateful_set["spec"].get("volumeClaimTemplates"):
         return candidates(view, PODS, stateful_set)
     metadata = stateful_set["metadata"]
@@ -168,7 +177,7 @@ def _list_candidates(view: View, stateful_set: Object) -> list[Object]:
 
 
 def _outline_if_intact(pod: Object, name: str) -> Object:
-    return outline(pod) if _has_identity(pod, f"{name}-{ordinal_of(pod)}") else pod
+    return outline(pod) if phase(pod) and _has_identity(pod, f"{name}-{ordinal_of(pod)}") else pod
 
 
 def _has_identity(pod: Object, name: str) -> bool:
@@ -195,8 +204,8 @@ def _find_latest(
     collisions = stateful_set["status"].get("collisionCount", 0)
     data = data_of(stateful_set)
     is_new = all(revision["data"] != data for revision in reversed(history))
-    if is_semantic and is_new and history and (last := decode_revision(history[-1]))["data"] == data:
-        return last, collisions  # setMatchesLatestExistingRevision
+    if is_semantic and is_new and history and (last := apply_revision(stateful_set, history[-1])) and data_of(last) == data:
+        return history[-1], collisions  # setMatchesLatestExistingRevision
     first_hash = ""
     while True:
         new_hash = partial(revision_hash, hashed(data), collisions)
@@ -237,8 +246,9 @@ def _require_ready(situation: Situation, ordinal: int) -> Work:
 def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Work:
     """Create a pod, or restore what makes it a member."""
     stateful_set, pod = situation.stateful_set, situation.pods.get(ordinal)
-    if pod is None:
-        new = _new_pod(situation, ordinal)
+    if pod is None or not phase(pod):
+        # A pod whose phase was removed counts as missing, and is sent as it is cached, which always fails (isCreated).
+        new = pod or _new_pod(situation, ordinal)
         if belong_to_former_pod(view, stateful_set, ordinal, new["metadata"]["name"]):
             if fixes.retries_stale_claims:
                 raise Failed("the claims of the former pod are about to be deleted")
@@ -264,7 +274,7 @@ def _create_pod(view: View, stateful_set: Object, ordinal: int, pod: Object) -> 
         yield from own_claims(view, stateful_set, ordinal, response.body, is_surplus=False)
         return
     if response.code != 409:  # The claims get their owner even if the pod is rejected, as by a quota (CreateStatefulPod).
-        rejected = {"kind": "Pod", "metadata": pod["metadata"] | {"uid": ""}}
+        rejected = {"apiVersion": "v1", "kind": "Pod", "metadata": {"uid": ""} | pod["metadata"]}
         yield from own_claims(view, stateful_set, ordinal, rejected, is_surplus=False)
     raise Failed(str(response.body.get("message", "")))
 
@@ -316,11 +326,14 @@ def _new_pod(situation: Situation, ordinal: int) -> Object:
     # Without rollingUpdate, Kubernetes goes by the status (pkg/controller/statefulset, newVersionedStatefulSetPod).
     partition = (strategy.get("rollingUpdate") or {}).get("partition", stateful_set["status"].get("currentReplicas", 0))
     is_old = strategy["type"] == "RollingUpdate" and ordinal in situation.ordinals[:partition]
-    revision = decode_revision(situation.current) if is_old else situation.latest
-    pod = pod_of(template_in(revision), stateful_set)
+    revision = situation.current if is_old else situation.latest
+    restored = apply_revision(stateful_set, revision)
+    if restored is None:
+        raise Failed(f"the revision {revision['metadata']['name']} cannot be applied")
+    pod = pod_of(restored["spec"]["template"], stateful_set)
     name = f"{stateful_set['metadata']['name']}-{ordinal}"
     labels = labels_of(pod) | _identity(stateful_set, ordinal) | {REVISION_LABEL: revision["metadata"]["name"]}
-    spec = pod["spec"] | {"hostname": name, "subdomain": stateful_set["spec"].get("serviceName", "")}
+    spec = pod["spec"] | {"hostname": name, "subdomain": restored["spec"].get("serviceName", "")}
     metadata = pod["metadata"] | {"name": name, "labels": labels}
     return {"metadata": metadata, "spec": with_claims(spec, stateful_set, ordinal)}
 
@@ -377,6 +390,7 @@ def _status(situation: Situation, pods: Collection[Object], replaced: int) -> Ob
     The pods that this step has `replaced` are subtracted from the current revision, whichever they had (updateStatefulSet).
     """
     stateful_set = situation.stateful_set
+    pods = [pod for pod in pods if phase(pod)]
     current, latest = situation.current["metadata"]["name"], situation.latest["metadata"]["name"]
     revisions = [labels_of(pod).get(REVISION_LABEL) for pod in pods if not is_deleted(pod)]
     ready = sum(phase(pod) == "Running" and is_ready(pod) for pod in pods)

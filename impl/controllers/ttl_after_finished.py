@@ -6,7 +6,7 @@ from kubeproof.impl.client.controller import Controller, Next, Step, Watched, se
 from kubeproof.impl.client.requests import JOBS, Object, delete, get
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Key, View
-from kubeproof.impl.controllers.pods import condition, is_deleted
+from kubeproof.impl.controllers.pods import is_deleted
 
 
 def _reconcile(view: View, _memory: None, key: Key, now: float) -> Step:
@@ -28,9 +28,8 @@ def _reconcile(view: View, _memory: None, key: Key, now: float) -> Step:
 
 def _end(job: Object) -> float | None:
     """When a Job is to be deleted, or None."""
-    ended = next(
-        (found for type_ in ("Complete", "Failed") if (found := condition(job, type_)) and found["status"] == "True"), None
-    )
+    conditions = job["status"].get("conditions") or ()
+    ended = next((each for each in conditions if each["type"] in ("Complete", "Failed") and each["status"] == "True"), None)
     lifetime_s = job["spec"].get("ttlSecondsAfterFinished")
     if ended is None or not ended.get("lastTransitionTime") or lifetime_s is None or is_deleted(job):
         return None

@@ -133,7 +133,7 @@ def test_a_new_list_reports_what_is_missing_as_deleted():
 
 def test_the_keys_of_a_change_may_wait_for_a_batch():
     prompt = declare(watches=(Watched(PODS),))
-    slow, slower = prompt._replace(name="slow", batching_s=lambda _: 1), prompt._replace(name="slower", batching_s=lambda _: 2)
+    slow, slower = prompt._replace(name="slow", batching_s=lambda *_: 1), prompt._replace(name="slower", batching_s=lambda *_: 2)
     workers = Workers([prompt, slow, slower])
     workers.observe(PODS, News([Event("ADDED", make_pod())]), 10)
     assert [*workers.tasks()] == [(0, KEY, None), (1, KEY, 11), (2, KEY, 12)]

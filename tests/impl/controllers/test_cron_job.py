@@ -84,7 +84,7 @@ def test_time_zones() -> None:
     [
         ({"lastScheduleTime": "9999-12-31T23:59:59Z"}, ["other"]),
         ({"lastScheduleTime": "0001-01-02T00:00:00Z"}, ["other", "tick-30000001"]),
-        ({"active": [{"kind": "Job"}]}, ["other", "tick-30000001"]),
+        ({"active": [{"kind": "Job"}]}, ["other"]),
     ],
 )
 def test_a_strange_status_does_no_harm(status: Any, left: list[str]) -> None:

@@ -2,16 +2,20 @@
 
 import pytest
 
+from kubeproof.impl.client.controller import Change
+from kubeproof.impl.client.requests import CRON_JOBS
 from kubeproof.impl.controllers.cron_job import cron_job
 from kubeproof.impl.controllers.options import no_time_zones
 from kubeproof.impl.release import Release
 from tests.impl.syncs import (
     DELETED,
+    KEY,
     NOW,
     TERMINATING_NAMESPACE,
     ago,
     edit,
     holds,
+    list_keys,
     make,
     owned_by,
     sync,
@@ -26,7 +30,7 @@ DUE = make("Job", f"web-{int(NOW) // 60 - 1}", metadata=owned_by(WEB))
 
 
 def activate(job, **spec):
-    return edit(WEB, spec=spec, status={"active": [{name: job["metadata"][name] for name in ("name", "uid")}]})
+    return edit(WEB, spec=spec, status={"active": [{name: job["metadata"][name] for name in ("namespace", "name", "uid")}]})
 
 
 @pytest.mark.parametrize(
@@ -46,12 +50,34 @@ def activate(job, **spec):
         ([activate(EARLIER, concurrencyPolicy="Forbid")], {"GET": 200}, ["JobAlreadyActive"], False),
         ([activate(EARLIER, concurrencyPolicy="Replace"), EARLIER], {}, ["SuccessfulDelete", "SuccessfulCreate"], False),
         ([activate(EARLIER, concurrencyPolicy="Replace"), EARLIER], {"DELETE": 400}, ["FailedDelete"], True),
+        ([activate(EARLIER, concurrencyPolicy="Replace"), EARLIER], {"GET": 404}, ["FailedGet"], True),
         ([activate(EARLIER, suspend=True), edit(EARLIER, status=holds("Failed"))], {}, ["SawCompletedJob"], False),
     ],
 )
 def test_the_events_of_a_sync(cached, fails, reasons, has_failed):
     done = sync(CONTROLLER, *cached, fails=fails)
     assert (done.reasons, done.has_failed) == (reasons, has_failed)
+
+
+@pytest.mark.parametrize("reference", [{}, {"name": "a/b"}, {"name": ".."}, {"name": "a", "namespace": "%"}])
+def test_a_reference_that_cannot_be_read_stays_and_stops_the_cron_job(reference):
+    done = sync(CONTROLLER, edit(WEB, status={"active": [{"namespace": "other", "name": "lost", "uid": "lost"}, reference]}))
+    assert done.requests == ["GET namespaces/other/jobs/lost", "PUT cronjobs/web/status"]
+    assert (done.status, done.has_failed) == ({"active": [reference]}, True)
+
+
+def test_a_replaced_job_is_forgotten_even_if_its_successor_is_rejected():
+    assert sync(CONTROLLER, activate(EARLIER, concurrencyPolicy="Replace"), EARLIER, fails={"POST": 400}).status == {}
+
+
+@pytest.mark.parametrize(("spec", "delay_s"), [({"schedule": "58 * * * *"}, 3480.1), ({"startingDeadlineSeconds": 9}, 0)])
+def test_a_new_schedule_waits_for_its_next_time(spec, delay_s):
+    assert CONTROLLER.batching_s(Change(CRON_JOBS, WEB, edit(WEB, spec=spec)), KEY, NOW) == delay_s
+
+
+@pytest.mark.parametrize(("uid", "keys"), [("web", [KEY]), ("successor", [])])
+def test_a_job_does_not_queue_a_namesake_of_its_owner(uid, keys):
+    assert list_keys(CONTROLLER, None, EARLIER, edit(WEB, metadata={"uid": uid})) == keys
 
 
 def test_an_unexpected_job_may_be_active_in_the_stored_status():

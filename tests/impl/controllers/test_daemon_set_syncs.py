@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.controllers.daemon_pods import new_pod, target_of
+from kubeproof.impl.controllers.daemon_pods import REQUIRED, new_pod, target_of
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET, Backoff, Memory, Stage, daemon_set
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of
 from tests.impl.syncs import (
@@ -12,7 +12,9 @@ from tests.impl.syncs import (
     NOW,
     SELECTOR,
     TEMPLATE,
+    ago,
     edit,
+    holds,
     list_keys,
     make,
     make_node,
@@ -89,18 +91,62 @@ def test_the_next_pods(value, pods, created, deleted):
 
 
 @pytest.mark.parametrize(
-    ("generation", "since_s", "delay_s", "deleted", "after_s"),
-    [(1, 3, 4, 0, 1), (1, 4, 4, 1, 8), (1, 600, 600, 1, 900), (1, 1800, 600, 1, 1), (0, 3, 4, 1, 1)],
+    ("generation", "since_s", "delay_s", "next_delay_s", "after_s"),
+    [(0, 3, 4, 4, 4), (0, 4, 4, 8, None), (0, 600, 600, 900, None), (0, 1800, 600, 1, None), (1, 3, 4, 1, None)],
 )
-def test_the_deletion_of_failed_pods_backs_off(generation, since_s, delay_s, deleted, after_s):
-    done = sync_daemons("a-new failed, b-new", memory=Memory(generation, (Backoff("a", NOW - since_s, delay_s),)))
-    assert (len(done.select("DELETE")), done.after_s) == (deleted, after_s)
+def test_the_deletion_of_failed_pods_backs_off(generation, since_s, delay_s, next_delay_s, after_s):
+    done = sync_daemons("a-new failed, b-new", memory=Memory("web", generation, (Backoff("a", NOW - since_s, delay_s),)))
+    assert (done.memory.backoffs[0].delay_s, done.after_s) == (next_delay_s, after_s)
+    assert bool(done.select("DELETE")) == (after_s is None)
+
+
+def test_a_deletion_without_an_event_stalls_the_daemon_set():
+    pods = "a-new, lost-new unbound deleted"
+    memory = sync_daemons(pods).memory
+    assert sync_daemons(pods, memory=memory).writes == ["PUT daemonsets/web/status"]
+    assert sync_daemons("a-new", memory=memory).select("POST")
+    assert sync_daemons(pods, memory=memory._replace(stall=memory.stall._replace(until=NOW - 1))).select("POST")
+
+
+def test_a_node_with_several_old_pods_counts_as_unavailable():
+    done = sync_daemons("a-old, a-old-2, b-old", controller=daemon_set(stage=Stage.UPDATE))
+    assert done.select("DELETE") == []
+
+
+def test_a_percentage_of_no_nodes_replaces_no_pod():
+    value = edit(WEB, spec={"updateStrategy": {"rollingUpdate": {"maxUnavailable": "10%"}}})
+    assert sync(DAEMON_SET, value, NEW, NODES[2], *make_daemons("closed-old")).select("DELETE") == []
+
+
+def test_an_old_pod_of_a_deleted_node_stops_a_surge():
+    done = sync_daemons("a-old, b-new, lost-old", SURGING)
+    assert (done.writes, done.has_failed) == (["PUT daemonsets/web/status"], True)
+
+
+def test_a_pod_that_only_avoids_a_node_has_no_target():
+    pod = new_pod(WEB, "new", "a")
+    pod["spec"]["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"][0]["matchFields"][0]["operator"] = "NotIn"
+    assert target_of(pod) == ""
+
+
+def test_an_empty_hash_is_no_label():
+    assert REVISION_LABEL not in new_pod(WEB, "", "a")["metadata"]["labels"]
+
+
+@pytest.mark.parametrize(("cached", "number"), [([edit(NEW, revision=0)], 1), ([edit(OLD, revision=2)], 3)])
+def test_the_present_revision_gets_a_number_above_all_others(cached, number):
+    assert [body["revision"] for body in sync_daemons("a-new, b-new", *cached).select("PUT controllerrevisions")] == [number]
 
 
 def test_a_pod_is_available_later_than_it_is_ready():
     done = sync_daemons("a-new, b-new unready, closed-new", edit(WEB, spec={"minReadySeconds": 70}))
     assert [done.status[name] for name in ("numberReady", "numberUnavailable", "numberMisscheduled")] == [1, 2, 1]
-    assert done.after_s == 10
+    assert done.after_s == 70
+
+
+def test_a_surge_goes_on_a_second_after_its_new_pod_is_available():
+    old = edit(*make_daemons("a-old"), status=holds("Ready", since_s=99), metadata={"creationTimestamp": ago(7200)})
+    assert sync_daemons("a-new, b-new unready", edit(SURGING, spec={"minReadySeconds": 70}), old).after_s == 11
 
 
 @pytest.mark.parametrize(

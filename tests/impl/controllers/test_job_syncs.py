@@ -127,7 +127,7 @@ def test_a_pod_is_counted_once_and_only_after_its_finalizer_is_removed():
 
 
 @pytest.mark.parametrize("spec", [OVERDUE, {"parallelism": 0}])
-@pytest.mark.parametrize(("code", "counts"), [(404, (0, 0, 1)), (400, (1, 1, 0))])
+@pytest.mark.parametrize(("code", "counts"), [(404, (0, 0, 1)), (400, (1, 0, 0))])
 def test_a_pod_that_cannot_be_deleted_stays_active(spec, code, counts):
     done = sync_job(spec, "0", fails={"DELETE": code})
     assert tuple(done.status.get(name, 0) for name in ("active", "ready", "terminating")) == counts
@@ -243,11 +243,55 @@ def test_a_pod_that_no_job_will_count_loses_its_finalizer(owner, job, is_release
 )
 def test_what_the_change_of_a_job_queues(new, keys, batching_s):
     assert list_keys(JOB, WEB, new, make_pod(owner=WEB, metadata=TRACKED)) == keys
-    assert JOB.batching_s(Change(JOBS, WEB, new)) == batching_s
+    assert JOB.batching_s(Change(JOBS, WEB, new), KEY, NOW) == batching_s
 
 
-def test_only_the_events_of_own_pods_are_batched():
-    assert [JOB.batching_s(Change(PODS, None, make_pod(owner=owner))) for owner in (WEB, None)] == [1, 0]
+def test_an_orphan_loses_its_finalizer_before_its_job_adopts_it():
+    old = make_pod(owner=WEB, metadata=TRACKED)
+    new = edit(old, metadata={"ownerReferences": None})
+    delays = {key: JOB.batching_s(Change(PODS, old, new), key, NOW) for key in list_keys(JOB, old, new, WEB)}
+    assert delays == {KEY: 1, ("pod", KEY): 0}
+
+
+def test_a_job_that_is_listed_as_finished_releases_no_pod():
+    assert list_keys(JOB, None, FINISHED, make_pod(owner=WEB, metadata=TRACKED)) == [KEY]
+
+
+def test_a_verdict_is_appended_to_a_false_condition_of_its_type():
+    done = sync(JOB, edit(WEB, spec=OVERDUE, status=holds("FailureTarget", "False")))
+    conditions = [(condition["type"], condition["status"]) for condition in done.status["conditions"]]
+    assert conditions == [("FailureTarget", "False"), ("FailureTarget", "True"), ("Failed", "True")]
+
+
+@pytest.mark.parametrize(("suspend", "status", "reason"), [(True, "True", "JobSuspended"), (False, "False", "JobResumed")])
+def test_a_suspension_with_another_reason_is_replaced(suspend, status, reason):
+    done = sync(JOB, edit(WEB, spec={"suspend": suspend}, status=holds("Suspended", status)))
+    assert done.conditions == {"Suspended": reason}
+
+
+@pytest.mark.parametrize("change", [{"uncountedTerminatedPods": None}, {"succeeded": 1}])
+def test_some_edits_of_the_status_are_no_reason_to_write_it(change):
+    job = edit(WEB, spec=INDEXED, status=sync_job(INDEXED, "0, 1").status)
+    assert sync(JOB, edit(job, status=change), *make_workers("0, 1")).writes == []
+
+
+@pytest.mark.parametrize(("fails", "failures"), [({"PATCH": 400}, 1), ({"PUT": 400}, 0)])
+def test_a_failure_stays_in_the_backoff_once_the_status_lists_it(fails, failures):
+    done = sync_job({}, "0 failed", fails=fails)
+    assert (done.memory.failures, done.has_failed) == (failures, True)
+
+
+def test_the_backoff_starts_when_the_last_sidecar_has_ended():
+    sidecar = {"name": "side", "restartPolicy": "Always"}
+    ended = {"initContainerStatuses": [{"name": "side", "state": {"terminated": {"finishedAt": ago(4)}}}]}
+    pod = edit(*make_workers("0 failed"), spec={"initContainers": [sidecar]}, status=terminate({"finishedAt": ago(60)}) | ended)
+    assert sync(JOB, WEB, pod).after_s == 6
+
+
+def test_the_finalizers_of_the_template_keep_their_order():
+    finalizers = [FINALIZER, "example.com/hold"]
+    done = sync_job({"template": {"metadata": {"finalizers": finalizers}}}, "0")
+    assert done.select("POST")[0]["metadata"]["finalizers"] == finalizers
 
 
 @pytest.mark.parametrize(("index", "failed"), [("0", 1), ("2", 1), ("3", 0), ("x", 0)])

@@ -6,7 +6,7 @@ from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import STATEFUL_SETS
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.bugs import AS_RELEASED
-from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, decode_revision, template_in
+from kubeproof.impl.controllers.revisions import REVISION_LABEL, apply_revision, data_of
 from kubeproof.impl.controllers.stateful_set import HASH_LABEL, NAME_LABEL, stateful_set
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.impl.syncs import (
@@ -148,8 +148,43 @@ def test_a_collision_changes_the_name_of_a_revision_but_not_its_label():
 
 @pytest.mark.parametrize(("release", "changes"), [(DEFAULT_RELEASE, ""), (Release.V1_33, "-1")])
 def test_a_revision_that_only_lacks_defaults_starts_no_update(release, changes):
-    defaulted = edit(WEB, spec={"template": template_in(decode_revision(NEW))})
+    defaulted = apply_revision(edit(WEB, spec={"template": {"spec": {"hostNetwork": True}}}), NEW)
     assert describe(sync_members(defaulted, "new, new", release=release)) == changes
+
+
+@pytest.mark.parametrize(
+    ("data", "labels"),
+    [({}, [{"app": "web"}]), ({"spec": {"template": {"metadata": {"labels": {"x": "y"}}}}}, [{"x": "y"}]), ({"spec": 3}, [])],
+)
+def test_the_data_of_a_revision_are_a_patch(data, labels):
+    value = edit(WEB, spec={"updateStrategy": {"rollingUpdate": {"partition": 1}}})
+    created = sync_members(value, "-", OLD | {"data": data}).select("POST pods")
+    assert all(wanted.items() <= pod["metadata"]["labels"].items() for wanted, pod in zip(labels, created, strict=True))
+
+
+def test_a_pod_without_a_phase_is_not_counted_and_is_sent_again():
+    [pod] = make_members("new")
+    pod = edit(pod, status={"phase": None})
+    done = sync_members(WEB, "-", pod, fails={"POST": 500})
+    assert (done.select("POST pods"), done.status["replicas"], done.has_failed) == ([pod], 0, True)
+
+
+def test_a_terminating_revision_is_adopted_but_stops_a_terminating_stateful_set():
+    orphan = edit(OLD, metadata=DELETED | {"ownerReferences": None})
+    assert sync_members(WEB, "new, new", orphan).writes[0] == "PATCH controllerrevisions/old"
+    done = sync_members(edit(WEB, metadata=DELETED), "new, new", orphan)
+    assert (done.writes, done.has_failed) == ([], True)
+
+
+def test_the_history_is_truncated_even_if_the_new_revision_is_rejected():
+    done = sync(CONTROLLER, WEB, OLD, fails={"POST": 400})
+    assert (done.writes, done.has_failed) == (["POST controllerrevisions", "DELETE controllerrevisions/old"], True)
+
+
+@pytest.mark.parametrize(("release", "min_ready_s", "after_s"), [("1.36", 70, 10), ("1.34", 70, 70), ("1.34", 50, None)])
+def test_when_availability_is_checked_again(release, min_ready_s, after_s):
+    value = edit(WEB, spec={"minReadySeconds": min_ready_s})
+    assert sync_members(value, "new, new", release=Release(release)).after_s == after_s
 
 
 def test_the_name_of_a_revision_is_shortened():

@@ -205,7 +205,7 @@ def _recall_backoffs(attempt: Attempt) -> Memory | None:
     deleted = {call.key for call in _list_first_sync(attempt) if call.method == "DELETE"}
     nodes = {*map(target_of, failed)} - {target_of(pod) for pod in failed if key_of(pod) in deleted}
     backoffs = [NodeBackoff(node, attempt.now, DELAY_MAX_S) for node in sorted(nodes)]
-    return Memory(owner["metadata"]["generation"], tuple(backoffs))
+    return Memory(uid, owner["status"].get("observedGeneration", 0), tuple(backoffs))
 
 
 def _has_replaced_failure(attempt: Attempt, uid: str) -> bool:

@@ -48,7 +48,7 @@ from kubeproof.impl.controllers.job import JOB as BATCHING_JOB
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
-JOB = BATCHING_JOB._replace(batching_s=lambda _change: 0)
+JOB = BATCHING_JOB._replace(batching_s=lambda *_: 0)
 """The Job controller without its second of batching. It reacts to each action, as the real one may by chance of timing."""
 COUNTING_RULES = (
     jobs.parallelism_is_kept,
