@@ -60,7 +60,7 @@ SCHEDULER_LOOK_S = 2.5
 """The scheduler has no timer that it could tell, so it is woken so often."""
 SLOW_REQUEST_S, SLOW_REQUESTS_S = 1, 4
 WRITES_MAX = 300
-"""Components that send more writes in one step do not come to rest."""
+"""Components that send more writes of one sort in a step do not come to rest. Each retry of a namespace has dozens of sorts."""
 _OPERATIONS = {"POST": "CREATE", "PUT": "UPDATE", "PATCH": "UPDATE", "DELETE": "DELETE"}
 FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "refused"})
 
@@ -196,8 +196,8 @@ class ReferenceRun(Alone):
                 self.session.note_event(msgspec.json.decode(request.body))
             return Response(201, {"kind": "Event", "metadata": {}})
         self.writes.append(what)
-        if len(self.writes) > WRITES_MAX:
-            raise Unrest(f"the components still write after {WRITES_MAX} writes in one step")
+        if self.writes.count(what) > WRITES_MAX:
+            raise Unrest(f"the components send {what} more than {WRITES_MAX} times in one step")
         if self.session.refusal and self.session.refusal.what == what:
             return FORBIDDEN
         self._spend_time()
