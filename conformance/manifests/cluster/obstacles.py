@@ -37,7 +37,8 @@ NO_OBSTACLES = Obstacles()
 def find_obstacles(missing: Iterable[Missing], workload: Ref, spec: Json) -> Obstacles:
     """Return the obstacles of a pod. A pod that runs is not affected.
 
-    A deleted claim stays while a pod uses it, but the scheduler binds no other pod that names it.
+    The scheduler binds no pod that names a deleted claim, whether that is terminating or removed. So it makes no difference here
+    that a shared LIST of pods can remove the claim too early (findings/claim-lost-under-its-pod.md).
     """
     obstacles = Obstacles(start=find_root_user(spec))
     for removed in list_lacking(missing, workload, spec):

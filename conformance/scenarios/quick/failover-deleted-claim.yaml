@@ -7,5 +7,5 @@ expected: violated
 property: deleted_claim
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 339, release: 1.34}
-  - {size: {}, states: 278, since: 1.36}
+  - {size: {}, states: 352, release: 1.34}
+  - {size: {}, states: 291, since: 1.36}

@@ -7,5 +7,5 @@ expected: violated
 property: missing_pod
 bug: {control: {when_scaled: Retain}}
 distinct:
-  - {size: {}, states: 168, release: 1.34}
-  - {size: {}, states: 115, since: 1.36}
+  - {size: {}, states: 175, release: 1.34}
+  - {size: {}, states: 122, since: 1.36}

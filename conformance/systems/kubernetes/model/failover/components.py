@@ -152,7 +152,7 @@ class _Session(View):
         if resource.plural == "events":  # No component reads them.
             return Response(201, json.loads(request.body))
         if request.method == "GET" and request.path == resource.path(namespace):
-            # Only the protection of claims lists objects, and its cache is never stale.
+            # Only the protection of claims lists objects. Its cache is stale only if it reuses a LIST of the same age.
             return Response(200, {"items": self.all(resource)})
         reply: Reply = self._ask(intern_request(request, keeps_counts=self._keeps_counts))
         self.has_changed |= reply.has_changed

@@ -289,6 +289,8 @@ def _describe_lag(names: Names, delay: Delay) -> str:
     if delay.holder == REPLICA:
         return "one of the API servers lags, and misses that"
     actor = name_actor(delay.task, names.name_process(delay.task, delay.holder))
+    if delay.task.kind == CLAIM_PROTECTION:
+        return f"{actor} does not see this yet, as its watch of pods lags, and it reuses an earlier LIST of them"
     return f"{actor} does not see this yet, as its watch of {COLLECTIONS[delay.collection]} lags"
 
 

@@ -511,9 +511,9 @@ LIMITS = (
         "fresh_nodes",
         "limit",
         "Only the controllers of workloads, budgets and EndpointSlices can have stale caches, and the garbage collector a stale "
-        "cache of pods. No cache of nodes is stale. For any other component, one stale sync appears as a late write.",
-        steps="the runs in which a kubelet, the eviction of pods or the protection of claims acts on an old cache more than once,"
-        " or in which a claim is released because of a LIST of pods that was sent for another claim",
+        "cache of pods. The protection of a claim can miss the binding of its pod, both in its cache and in a LIST that it has "
+        "sent for another claim. No cache of nodes is stale. For any other component, one stale sync appears as a late write.",
+        steps="the runs in which a kubelet, the eviction of pods or the protection of claims acts on an old cache more than once",
     ),
     Simplification(
         "no_lost_events",

@@ -27,7 +27,12 @@ from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import batches, classes, larger_sizes, scopes, shortcuts, urgency
 from kubeproof.conformance.systems.kubernetes.model.failover import state as states
 from kubeproof.conformance.systems.kubernetes.model.failover.components import CAPACITY
-from kubeproof.conformance.systems.kubernetes.model.failover.controllers import COLLECTORS, OWNERS, name_collector
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import (
+    CLAIM_PROTECTION,
+    COLLECTORS,
+    OWNERS,
+    name_collector,
+)
 from kubeproof.conformance.systems.kubernetes.model.failover.delays import DelayCarrier
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect, Outcome, Outcomes, compute_effect
 from kubeproof.conformance.systems.kubernetes.model.failover.expectations import Expectations, has_backlog
@@ -35,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fid
 from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE, DELETION
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import Loss
 from kubeproof.conformance.systems.kubernetes.model.failover.items import (
+    CLAIMS,
     CLOCKS,
     OUTAGES,
     TOKEN,
@@ -53,6 +59,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     BACKUP,
     CURRENT,
     FORMER,
+    REPLICA,
     Delay,
     Delays,
     Left,
@@ -74,9 +81,11 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import (
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS, UPDATES
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
+    DELETE,
     NAME,
     CronJob,
     DeletedReplicaSet,
+    StatefulSetWithClaims,
     Workload,
     select_collection,
 )
@@ -227,6 +236,8 @@ class Steps:
         self.expectations = share(Expectations, self.syncs, settings.lag)
         self._backlog_plans = cache(self.plan_backlog_moves)
         self._has_garbage = isinstance(settings.workload, DeletedReplicaSet)
+        deletes_claims = isinstance(settings.workload, StatefulSetWithClaims) and settings.workload.when_scaled == DELETE
+        self.shares_pod_list = deletes_claims and self.syncs.make_controller(CLAIM_PROTECTION).shares_reads(bugs.release)
         self._unblocked = cache(self._select_unblocked)
         self._of_users = cache(self.list_user_operations)
         self._of_environment = cache(self.list_environment_operations)
@@ -468,6 +479,10 @@ class Steps:
         caches = [(task, collection) for task in tasks for collection in OWNERS[task.kind].collections]
         if self._has_garbage and tasks:
             caches.append((COLLECTOR_OF_OWNER, "pods"))
+        if self.shares_pod_list:
+            # A LIST for another claim of the namespace is as old as the cache. That matters only if both miss a binding.
+            protections = [Task(CLAIM_PROTECTION, claim.name) for claim in select_collection(items, CLAIMS)]
+            caches += [(task, "pods") for task in protections if not select_relevant(items, task, "pods")]
         return intern_tuple(caches)
 
     def list_missing(self, state: State, caches: Caches, plan: Plan) -> list[Delay]:
@@ -487,7 +502,9 @@ class Steps:
                 # With a fresh cache, only its own writes satisfy a controller's expectations. A holder has one delay per task.
                 is_awaited = holder == plan.holder and task == plan.task and collection in awaited
                 is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
-                if holder != BACKUP and not is_awaited and not is_busy:
+                # No API server responds to a LIST of the latest pods with older ones.
+                is_consistent = holder == REPLICA and task.kind == CLAIM_PROTECTION
+                if holder != BACKUP and not (is_awaited or is_busy or is_consistent):
                     missing.append(Delay(holder, task, collection, ()))
         if BACKUP in holders and plan.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
             missing.append(Delay(BACKUP, A_USER, "", ()))
@@ -590,6 +607,11 @@ def plan_delay_moves(delay: Delay, uses: Sequence[Sync]) -> list[Plan]:
     if holder == FORMER or not is_in_flight:
         plans.append(Plan(EXIT if is_in_flight else CATCH_UP, task, NO_EFFECT, None, holder, ended=delay))
     return plans
+
+
+def outdates_pod_list(move: Move) -> bool:
+    """Whether the protection of a claim misses a move, in its cache of pods and in its LIST of them."""
+    return move.begun is not None and move.begun.task.kind == CLAIM_PROTECTION and not move.begun.is_in_flight
 
 
 def select_environment(items: Items) -> Items:

@@ -701,9 +701,15 @@ def _select_owned(items: Items, task: Task, collection: str) -> Items:
     """Return the owner that a key names, or what it owns. A budget, quota or Service covers all pods; claims have one owner."""
     if collection == task.kind:
         return tuple([item for item in items if item.collection == collection and item.name == task.name])
+    if task.kind == CLAIM_PROTECTION:
+        return tuple([pod for pod in select_collection(items, collection) if _holds_claim(pod, task.name)])
     if task.kind in (BUDGETS, QUOTAS, "services") or collection == CLAIMS:
         return tuple(select_collection(items, collection))
     return tuple([item for item in items if item.collection == collection and item.owner.partition(":")[2] == task.name])
+
+
+def _holds_claim(pod: Item, claim: str) -> bool:
+    return bool(pod.node) and claim in fields.list_claim_names(pod.value)
 
 
 @lru_cache(1 << 16)

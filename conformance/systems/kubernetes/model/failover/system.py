@@ -43,8 +43,9 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     Move,
     Settings,
     Steps,
+    outdates_pod_list,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER, Task
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER
 from kubeproof.conformance.systems.kubernetes.model.failover.users import UPDATES
 from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import WorkQueue
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import (
@@ -95,8 +96,9 @@ class Cluster:
         self._list_ordinary_moves = share(_memoize_ordinary_moves, steps, self._history)
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
-        has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
-        self._queue = share(WorkQueue, steps.syncs, Task("statefulsets", self.settings.workload.name)) if has_claims else None
+        workload = self.settings.workload
+        has_claims = isinstance(workload, StatefulSetWithClaims)
+        self._queue = share(WorkQueue, steps.syncs, workload.find_object(self._first.items)) if has_claims else None
         has_late_returns = larger_sizes.LATE_RETURNS in self.settings.reductions
         self._returns = share(Returns, self.settings.reductions) if has_late_returns else None
 
@@ -117,6 +119,8 @@ class Cluster:
                 moves = self._list_ordinary_moves(state) + self._history.record(self._faults.generate_moves(state))
                 # Runs name a move by its position, and some were stored without these.
                 moves += self.steps.list_backlog_moves(state)
+                if self.steps.shares_pod_list:
+                    moves.sort(key=outdates_pod_list)
                 if self._returns is not None:
                     moves = self._returns.select_moves(state.named, moves)
             if self._queue is not None:

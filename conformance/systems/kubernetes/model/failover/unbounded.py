@@ -34,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import (
     RECONNECT,
     Move,
     Plan,
+    outdates_pod_list,
 )
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS
@@ -101,7 +102,7 @@ class UnboundedCluster:
         moves = [*self._full.list_moves(unlimited), *self._generate_forced_deletions(unlimited)]
         # Saved paths name a move by its position, and some were saved without these.
         last = self._full.steps.list_backlog_moves(unlimited)
-        moves = sorted(add_maintenance(self.names, unlimited, moves), key=lambda move: move in last)
+        moves = sorted(add_maintenance(self.names, unlimited, moves), key=lambda move: (outdates_pod_list(move), move in last))
         return [replace(move, after=self._charge(state, move)) for move in moves]
 
     def _generate_forced_deletions(self, state: State) -> Iterator[Move]:

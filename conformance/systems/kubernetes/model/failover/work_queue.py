@@ -16,7 +16,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.effects import NO_EFFECT, Effect
-from kubeproof.conformance.systems.kubernetes.model.failover.items import Items
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, Delays, Past, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move, Plan
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, Syncs, Task
@@ -31,10 +31,13 @@ _TAKEOVERS = faults.CRASH, faults.PAUSE, faults.PARTITION, faults.MACHINE, fault
 class WorkQueue:
     """Tracks one task of the leader. It is `idle` in a state if it has work, and no event has queued its key."""
 
-    def __init__(self, syncs: Syncs, task: Task) -> None:
+    def __init__(self, syncs: Syncs, workload: Item) -> None:
         self._syncs = syncs
-        self._task = task
+        self._task = task = Task(workload.collection, workload.name)
         self._watches = {watch.resource.plural: watch for watch in syncs.make_controller(task.kind).watches}
+        # The event handlers look up the uid and the selector of the workload, which never change.
+        self._view = View(syncs.release)
+        self._view.put(self._watches[task.kind].resource, Key(DEFAULT, task.name), workload.value)
         self._is_notified_by = cache(self._notify)
         self.resync = Plan(RESYNC, task, NO_EFFECT)
 
@@ -77,7 +80,7 @@ class WorkQueue:
             if watch is None or not write.has_changed:
                 continue
             old, new = [item.value if item else None for item in (write.before, write.served.after)]
-            if Key(DEFAULT, self._task.name) in watch.keys(View(), Change(watch.resource, old, new)):
+            if Key(DEFAULT, self._task.name) in watch.keys(self._view, Change(watch.resource, old, new)):
                 return True
         return False
 

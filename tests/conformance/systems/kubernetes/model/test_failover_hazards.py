@@ -14,6 +14,9 @@ from kubeproof.conformance.scenarios.explore import How, explore, explore_scenar
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import model
+from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION
+from kubeproof.conformance.systems.kubernetes.model.failover.steps import STALE, SYNC
+from kubeproof.conformance.systems.kubernetes.model.failover.syncs import select_relevant
 from tests.conformance.systems.kubernetes.model.test_failover_workloads import explored
 
 CAUSES = {
@@ -67,6 +70,22 @@ def test_a_claim_survives_a_crash_unless_the_next_leader_goes_back_in_time():
     settings = {"workload": "statefulset-claims", "fault": "crash"}
     assert "deleted_claim" not in explored(**settings).witnessed
     assert "deleted_claim" in explored(**settings, bugs=["any_state_at_the_start"]).witnessed
+
+
+def find_release_under_a_pod(**settings):
+    """Return whether the protection of a claim decides to release it although a pod on a node uses it."""
+    exploration = explored(workload="statefulset-claims", **settings)
+    for _, state, event, _ in exploration.taken_steps():
+        move = exploration.model.system.get_move(state, event)
+        if move.task.kind == CLAIM_PROTECTION and move.name in (SYNC, STALE):
+            if select_relevant(state.items, move.task, "pods"):
+                return True
+    return False
+
+
+@pytest.mark.parametrize(("delays", "is_released"), [(1, False), (2, True)])
+def test_a_shared_list_of_pods_releases_a_claim_that_a_late_request_has_deleted_under_its_pod(delays, is_released):
+    assert find_release_under_a_pod(fault="pause", delays=delays) == is_released
 
 
 def test_pods_that_were_requested_earlier_are_no_surplus():
