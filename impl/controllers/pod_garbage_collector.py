@@ -48,9 +48,15 @@ def _reconcile(threshold: int, fixes: Fixes, view: View, missing: Missing | None
 
 
 def _surplus(pods: list[Object], threshold: int) -> list[Object]:
-    """The oldest pods that have ended, if there are more than the threshold."""
+    """The first pods that have ended, if there are more than the threshold."""
     over = [each for each in pods if has_ended(each)]
-    return sorted(over, key=lambda each: each["metadata"]["creationTimestamp"])[: max(0, len(over) - threshold)]
+    return sorted(over, key=_rank)[: max(0, len(over) - threshold)]
+
+
+def _rank(pod: Object) -> tuple[bool, str, str]:
+    """Pods that a kubelet has evicted go first, and then the oldest (byEvictionAndCreationTimestamp)."""
+    is_evicted = pod["status"]["phase"] == "Failed" and pod["status"].get("reason") == "Evicted"
+    return not is_evicted, pod["metadata"]["creationTimestamp"], pod["metadata"]["name"]
 
 
 def _stuck(view: View, pods: list[Object]) -> Iterator[Object]:

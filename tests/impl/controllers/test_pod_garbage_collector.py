@@ -35,6 +35,7 @@ REMOVAL = ["PATCH pods/web/status", "DELETE pods/web"]
     ("cached", "writes"),
     [
         ([make_pod("a", "failed"), make_pod(state="succeeded", metadata={"creationTimestamp": ago(9999)})], REMOVAL[1:]),
+        ([make_pod("a", "failed"), make_pod(state="failed", status={"reason": "Evicted"})], REMOVAL[1:]),
         ([make_pod(state="deleted unbound")], REMOVAL),
         ([make_pod(state="deleted"), make_node(ready="Unknown", spec=OUT_OF_SERVICE)], REMOVAL),
         ([make_pod(state="deleted"), make_node(spec=OUT_OF_SERVICE)], []),
