@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
 
-from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Watched, owner_keys
+from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Watched
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.reports import WARNING, Report
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PODS, Object, create
@@ -41,6 +41,17 @@ def _pod_keys(_view: View, change: Change) -> Iterable[Key]:
     return (key_of(change.value),) if change.new and _ephemeral(change.new) else ()
 
 
+def _by_claim(pod: Object) -> Iterable[Hashable]:
+    """Pods by the claims of their ephemeral volumes."""
+    namespace, name = key_of(pod)
+    return [Key(namespace, f"{name}-{volume['name']}") for volume in _ephemeral(pod)]
+
+
+def _claim_keys(view: View, change: Change) -> Iterable[Key]:
+    """The pods that need the name of a deleted claim, whoever has owned it (onPVCDelete)."""
+    return () if change.new else map(key_of, view.select(PODS, _by_claim, key_of(change.value)))
+
+
 EPHEMERAL_VOLUME = Controller(
-    "ephemeral-volume-controller", (Watched(PODS, _pod_keys), Watched(PERSISTENT_VOLUME_CLAIMS, owner_keys("Pod"))), _reconcile
+    "ephemeral-volume-controller", (Watched(PODS, _pod_keys), Watched(PERSISTENT_VOLUME_CLAIMS, _claim_keys)), _reconcile
 )

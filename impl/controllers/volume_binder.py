@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.quantities import InvalidQuantity, parse
-from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import OLD_CLASS, storage_class
 from kubeproof.impl.client.controller import (
     Change,
     Controller,
@@ -77,11 +77,14 @@ def volume_binder(options: Options, bugs: Bugs = NO_BUGS, name_folder: Callable[
     )
 
 
-def _volume(_view: View, change: Change) -> Iterator[Item]:
-    """A volume, and the claim that it names."""
-    yield Item(PERSISTENT_VOLUMES, key_of(change.value))
+def _volume(view: View, change: Change) -> Iterator[Item]:
+    """A volume, the claim that it names, and those that name it. The release finds the latter in its periodic resync."""
+    key = key_of(change.value)
+    yield Item(PERSISTENT_VOLUMES, key)
     if reference := change.value["spec"].get("claimRef"):
         yield Item(PERSISTENT_VOLUME_CLAIMS, _claim_key(reference))
+    for claim in view.select(PERSISTENT_VOLUME_CLAIMS, _bound_by_volume, key.name):
+        yield Item(PERSISTENT_VOLUME_CLAIMS, key_of(claim))
 
 
 def _claim(view: View, change: Change) -> Iterator[Item]:
@@ -105,7 +108,12 @@ def by_claim(volume: Object) -> Iterable[Hashable]:
 
 def free_by_class(volume: Object) -> Iterable[Hashable]:
     """Volumes that name no claim by their storage class."""
-    return () if volume["spec"].get("claimRef") else (storage_class(volume),)
+    return () if "claimRef" in volume["spec"] else (storage_class(volume),)
+
+
+def _bound_by_volume(claim: Object) -> Iterable[Hashable]:
+    """Claims whose binding was completed, by the name of their volume."""
+    return (claim["spec"].get("volumeName"),) if COMPLETED in _annotations(claim) else ()
 
 
 def _reconcile(
@@ -141,7 +149,7 @@ def _sync_pending(view: View, claim: Object, name_folder: Callable[[], str] | No
     name = claim["spec"].get("volumeName")
     if name:
         volume = view.get(PERSISTENT_VOLUMES, ("", name))
-        is_free = volume is not None and not volume["spec"].get("claimRef")
+        is_free = volume is not None and "claimRef" not in volume["spec"]
         if volume and (is_for(volume, claim) or (is_free and fits(claim, volume) and _has_same_class(volume, claim))):
             yield from _bind(volume, claim)
         else:
@@ -156,14 +164,15 @@ def _sync_pending(view: View, claim: Object, name_folder: Callable[[], str] | No
     elif default := _default_class(view, claim):
         spec = claim["spec"] | {"storageClassName": default}
         yield from sent_unless_gone(replace(_path(claim), claim | {"spec": spec}))
-    elif class_ and (not waits or SELECTED_NODE in _annotations(claim)) and (driver := find_driver(class_)):
+    elif not storage_class(claim) or (waits and SELECTED_NODE not in _annotations(claim)):
+        yield from _set_claim_status(claim, "Pending", None)
+    elif class_ and (driver := find_driver(class_)):
+        # Provisioning leaves the status of a claim as it is, even if the class or its plugin is missing (provisionClaim).
         if driver == HOST_PATH and claim["spec"].get("dataSource"):
             return
         requesting = yield from _request_volume(claim, driver)
         if requesting and driver == HOST_PATH and name_folder:
             yield from provision_host_path(requesting, class_, name_folder())
-    else:
-        yield from _set_claim_status(claim, "Pending", None)
 
 
 def _request_volume(claim: Object, driver: str) -> Generator[Request, Response, Object | None]:
@@ -177,7 +186,7 @@ def _request_volume(claim: Object, driver: str) -> Generator[Request, Response, 
 def _sync_bound(view: View, claim: Object) -> Work:
     """Complete a binding. A claim whose volume is gone, or belongs to another one, is lost for ever."""
     volume = view.get(PERSISTENT_VOLUMES, ("", claim["spec"].get("volumeName", "")))
-    if volume and (not volume["spec"].get("claimRef") or volume["spec"]["claimRef"].get("uid") == claim["metadata"]["uid"]):
+    if volume and ("claimRef" not in volume["spec"] or volume["spec"]["claimRef"].get("uid") == claim["metadata"]["uid"]):
         yield from _bind(volume, claim)
     elif claim["status"].get("phase") != "Lost":
         yield from _set_claim_status(claim, "Lost", None)
@@ -189,7 +198,7 @@ def _has_same_class(volume: Object, claim: Object) -> bool:
 
 def _default_class(view: View, claim: Object) -> str:
     """The newest default class, for a claim that names none."""
-    if storage_class(claim) or claim["spec"].get("storageClassName") is not None:
+    if OLD_CLASS in _annotations(claim) or claim["spec"].get("storageClassName") is not None:
         return ""
     defaults = [each for each in view.all(STORAGE_CLASSES) if "true" in map(_annotations(each).get, DEFAULT_CLASSES)]
     newest = max(defaults, key=lambda each: each["metadata"]["creationTimestamp"], default=None)
@@ -201,10 +210,12 @@ def _default_class(view: View, claim: Object) -> str:
 
 def _bind(volume: Object, claim: Object) -> Work:
     """Let a volume and a claim name each other. What is written already stays as it is."""
-    before = volume["spec"].get("claimRef") or {}
-    if before.get("uid") != claim["metadata"]["uid"]:
+    is_reserved = is_for(volume, claim)
+    if not (is_reserved and volume["spec"]["claimRef"].get("uid")):
         chosen = volume | {"spec": volume["spec"] | {"claimRef": refer_to_claim(claim)}}
-        volume = yield from sent(replace(_path(volume), chosen if before else _annotated(chosen, {BY_CONTROLLER: "yes"})))
+        if not is_reserved and BY_CONTROLLER not in _annotations(volume):
+            chosen = _annotated(chosen, {BY_CONTROLLER: "yes"})
+        volume = yield from sent(replace(_path(volume), chosen))
     volume = yield from _set_volume_phase(volume, "Bound")
     wanted = {COMPLETED: _annotations(claim).get(COMPLETED, "yes")}
     if not claim["spec"].get("volumeName"):
@@ -216,34 +227,39 @@ def _bind(volume: Object, claim: Object) -> Work:
 
 
 def _set_claim_status(claim: Object, phase: str, volume: Object | None) -> Work:
-    status = {name: each for name, each in claim["status"].items() if name not in ("accessModes", "capacity")}
-    status["phase"] = phase
+    status = claim["status"] | {"phase": phase}
     before = claim["status"].get("phase")
     if volume is None or before == "Pending":
         status.pop(ATTRIBUTES_CLASS, None)
     if volume:
         status["accessModes"] = volume["spec"]["accessModes"]
-        status["capacity"] = claim["status"].get("capacity")
+    else:
+        status.pop("accessModes", None)
+        status.pop("capacity", None)
     if volume and before != phase:
-        status["capacity"] = _find_usable_capacity(volume)
+        status["capacity"] = _find_usable_capacity(volume, status.get("capacity") or {})
         if "volumeAttributesClassName" in volume["spec"] and before == "Pending":
             status[ATTRIBUTES_CLASS] = volume["spec"]["volumeAttributesClassName"]
     if status != claim["status"]:
         yield from sent_unless_gone(replace(f"{_path(claim)}/status", claim | {"status": status}))
 
 
-def _find_usable_capacity(volume: Object) -> Object:
-    """Return the size of a volume's file system, which may not have been expanded yet."""
-    if size := _annotations(volume).get(PRE_RESIZE_CAPACITY):
+def _find_usable_capacity(volume: Object, reported: Object) -> Object:
+    """Return the size of a volume's file system, which may not have been expanded yet. `reported` is what the claim says."""
+    size = volume["spec"]["capacity"]["storage"]
+    if PRE_RESIZE_CAPACITY in _annotations(volume):
         with suppress(InvalidQuantity):
-            return {"storage": str(parse(size))}
-    return dict(volume["spec"]["capacity"])
+            size = str(parse(_annotations(volume)[PRE_RESIZE_CAPACITY]))
+        return reported | {"storage": size}
+    return reported if parse(reported.get("storage", 0)).nanos == parse(size).nanos else {"storage": size}
 
 
 def _set_volume_phase(volume: Object, phase: str) -> Generator[Request, Response, Object]:
     if volume["status"].get("phase") == phase:
         return volume
-    return (yield from sent(replace(f"{_path(volume)}/status", volume | {"status": volume["status"] | {"phase": phase}})))
+    status = volume["status"] | {"phase": phase}
+    status.pop("message", None)  # It explains the former phase (updateVolumePhase).
+    return (yield from sent(replace(f"{_path(volume)}/status", volume | {"status": status})))
 
 
 # ---- volumes
@@ -255,8 +271,10 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     if not reference or not reference.get("uid"):
         yield from _set_volume_phase(volume, "Available")
         return None
-    claim = yield from _claimant(bugs, view, reference)
-    if claim is None and _policy(volume) == "Recycle" and MIGRATED_TO not in _annotations(volume):
+    if not (_is_released(volume) or _is_addressable(_claim_key(reference))):
+        return None  # client-go refuses to ask for such a claim, so the volume is never released.
+    claim = yield from _claimant(bugs, view, volume)
+    if claim is None and _policy(volume) == "Recycle" and not _annotations(volume).get(MIGRATED_TO):
         return (yield from _recycle(view, volume, period))
     if claim is None:
         yield from _release(volume)
@@ -270,10 +288,22 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     return None
 
 
-def _claimant(bugs: Bugs, view: View, reference: Object) -> Generator[Request, Response, Object | None]:
-    """The claim that a volume names. Only the API server knows that there is none."""
+def _is_released(volume: Object) -> bool:
+    return volume["status"].get("phase") in ("Released", "Failed")
+
+
+def _is_addressable(key: Key) -> bool:
+    """Whether a key has a name, and each part can be a segment of a path (IsValidPathSegmentName)."""
+    return bool(key.name) and not any(part in (".", "..") or "/" in part or "%" in part for part in key)
+
+
+def _claimant(bugs: Bugs, view: View, volume: Object) -> Generator[Request, Response, Object | None]:
+    """The claim that a volume names. Only the API server knows that there is none, so it is asked before a release."""
+    reference = volume["spec"]["claimRef"]
     key = _claim_key(reference)
     found = view.get(PERSISTENT_VOLUME_CLAIMS, key)
+    if found is None and _is_released(volume):
+        return None
     if found is None and bugs.unseen_claims_missing:
         return None
     if not (found and found["metadata"]["uid"] == reference["uid"]):
@@ -319,7 +349,7 @@ def _recycle(view: View, volume: Object, period: float) -> Step:
 def _await_recycler(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     """Leave a volume alone that a user has freed meanwhile. The release then writes an outdated version, which is rejected."""
     recycling = yield from finish_recycling(volume)
-    if (volume["spec"].get("claimRef") or {}).get("uid") and volume["status"].get("phase") in ("Released", "Failed"):
+    if (volume["spec"].get("claimRef") or {}).get("uid") and _is_released(volume):
         return (yield from _continue_recycling(volume, recycling, period))
     following = yield from _sync_volume(bugs, view, volume, period)
     return Next(recycling, POLL_S) if recycling is Recycling.RUNNING else following

@@ -65,11 +65,11 @@ def remove_finalizer(volume: Object, finalizer: str) -> Object:
 def is_left_to_driver(volume: Object) -> bool:
     """Return whether the binder expects somebody else to delete a released volume (findDeletablePlugin)."""
     annotations = volume["metadata"].get("annotations") or {}
-    if MIGRATED_TO in annotations:
+    if annotations.get(MIGRATED_TO):
         return True
     if provisioner := annotations.get(PROVISIONED_BY):
         return not provisioner.startswith(BUILT_IN)
-    return "csi" in volume["spec"]
+    return MIGRATED_TO in annotations or "csi" in volume["spec"]
 
 
 def can_delete(volume: Object) -> bool:

@@ -34,12 +34,12 @@ def best_match(claim: Object, volumes: Iterable[Object], *, waits_for_pod: bool)
         each
         for each in suitable
         if not waits_for_pod
-        and not each["spec"].get("claimRef")
+        and "claimRef" not in each["spec"]
         and each["status"].get("phase") == "Available"
         and storage_class(each) == storage_class(claim)
         and (selector is None or selector.matches(labels_of(each)))
     ]
-    return min([*reserved, *sorted(free, key=_size)], key=lambda volume: len(volume["spec"]["accessModes"]), default=None)
+    return min([*reserved, *sorted(free, key=_size)], key=lambda volume: len({*volume["spec"]["accessModes"]}), default=None)
 
 
 def fits(claim: Object, volume: Object) -> bool:

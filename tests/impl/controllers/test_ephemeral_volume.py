@@ -45,3 +45,8 @@ def test_a_claim_that_is_rejected_or_belongs_to_another_is_reported(cached, code
 @pytest.mark.parametrize(("old", "new", "keys"), [(None, POD, [KEY]), (POD, None, []), (None, make_pod(), [])])
 def test_only_a_pod_with_such_a_volume_is_queued(old, new, keys):
     assert list_keys(EPHEMERAL_VOLUME, old, new) == keys
+
+
+def test_a_pod_is_queued_when_any_claim_of_the_name_that_it_needs_is_deleted():
+    assert list_keys(EPHEMERAL_VOLUME, CLAIM, None, POD) == [KEY]
+    assert list_keys(EPHEMERAL_VOLUME, None, CLAIM, POD) == []

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubeproof.impl.apiserver.registry.persistent_volume_claim import OLD_CLASS
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers import DEFAULT
@@ -21,6 +22,7 @@ from tests.impl.syncs import (
     KEY,
     SELECTOR,
     edit,
+    list_keys,
     make,
     make_node,
     make_pod,
@@ -86,6 +88,10 @@ FOLDER = annotate(DELETING, {PROVISIONED_BY: HOST_PATH}, finalizers=[IN_TREE_FIN
         ([RECYCLED], {"fails": {"POST": 409}}, "Released POST DELETE Failed"),
         ([edit(RECYCLED, spec={"hostPath": None})], {}, "Released Failed"),
         ([annotate(RECYCLED, MIGRATED)], {}, "Released"),
+        ([annotate(RECYCLED, {MIGRATED_TO: ""})], {}, "Released POST"),
+        ([annotate(FOLDER, {MIGRATED_TO: ""})], {}, "Released PUT DELETE"),
+        ([edit(BOUND, spec={"claimRef": {"name": None}})], {}, ""),
+        ([edit(BOUND, spec={"claimRef": {"name": "a/b"}})], {}, ""),
     ],
 )
 def test_the_writes_for_a_volume(cached, options, writes):
@@ -122,6 +128,7 @@ def test_a_volume_names_the_driver_that_deletes_it(volume, provisioner, before, 
 NAMING = edit(CLAIM, spec={"volumeName": "disk"})
 COMPLETE = annotate(NAMING, {COMPLETED: "yes"})
 TAKEN = edit(BOUND, spec={"claimRef": {"uid": "former"}})
+DEFAULT_CLASS = annotate(CLASS, {"storageclass.kubernetes.io/is-default-class": "true"})
 PLACED = annotate(CLAIM, {SELECTED_NODE: "node"})
 
 
@@ -132,7 +139,14 @@ PLACED = annotate(CLAIM, {SELECTED_NODE: "node"})
         ([CLAIM, edit(FREE, metadata=DELETED)], {}, ""),
         ([CLAIM, edit(FREE, status={"phase": "Pending"})], {}, ""),
         ([CLAIM, edit(FREE, spec={"volumeAttributesClassName": "gold"})], {}, ""),
-        ([edit(CLAIM, spec={"selector": SELECTOR}, status={"phase": None}), FREE], {}, "Pending"),
+        ([edit(CLAIM, spec={"selector": SELECTOR, "storageClassName": ""}, status={"phase": None}), FREE], {}, "Pending"),
+        ([edit(CLAIM, spec={"selector": SELECTOR}, status={"phase": "Lost"}), FREE], {}, ""),
+        ([CLAIM, edit(FREE, spec={"claimRef": {}})], {}, ""),
+        ([NAMING, edit(FREE, spec={"claimRef": {}})], {}, ""),
+        ([COMPLETE, edit(FREE, spec={"claimRef": {}})], {}, "Lost"),
+        ([edit(COMPLETE, status={"phase": "Bound", "accessModes": ["ReadWriteOnce"]}), BOUND], {}, ""),
+        ([annotate(edit(CLAIM, spec={"storageClassName": None}), {OLD_CLASS: ""}), DEFAULT_CLASS], {}, ""),
+        ([edit(CLAIM, spec={"storageClassName": None}), DEFAULT_CLASS], {}, "PUT"),
         ([NAMING, BOUND], {}, "PUT Bound"),
         ([edit(NAMING, status={"phase": None}), TAKEN], {}, "Pending"),
         ([NAMING, edit(FREE, spec={"storageClassName": "slow"})], {}, ""),
@@ -150,6 +164,34 @@ PLACED = annotate(CLAIM, {SELECTED_NODE: "node"})
 )
 def test_the_writes_for_a_claim(cached, fails, writes):
     assert describe(sync_claim(*cached, fails=fails)) == writes
+
+
+def test_a_reference_with_the_right_uid_and_a_wrong_name_is_restored():
+    written = sync_claim(COMPLETE, edit(BOUND, spec={"claimRef": {"name": "other"}})).bodies[0]
+    assert (written["spec"]["claimRef"]["name"], written["metadata"]["annotations"]) == ("web", {BY_CONTROLLER: "yes"})
+
+
+def test_a_volume_wakes_the_bound_claim_that_it_does_not_name():
+    assert Item(PERSISTENT_VOLUME_CLAIMS, KEY) in list_keys(CONTROLLER, None, FREE, COMPLETE)
+
+
+def test_the_claim_of_a_released_volume_is_not_looked_up_again():
+    assert sync_volume(edit(BOUND, status={"phase": "Released"})).requests == []
+
+
+def test_a_new_phase_clears_the_message_of_a_volume():
+    assert sync_volume(edit(FREE, status={"phase": "Failed", "message": "broken"})).status == {"phase": "Available"}
+
+
+def test_a_repeated_access_mode_counts_once():
+    repeated = edit(FREE, spec={"accessModes": ["ReadWriteOnce"] * 3})
+    wider = edit(FREE, metadata={"name": "wider"}, spec={"accessModes": ["ReadWriteOnce", "ReadOnlyMany"]})
+    assert sync_claim(CLAIM, repeated, wider).writes[0] == "PUT persistentvolumes/disk"
+
+
+def test_a_claim_that_reports_the_right_size_keeps_its_capacity():
+    capacity = SIZE | {"cpu": "1"}
+    assert sync_claim(edit(COMPLETE, status={"capacity": capacity}), BOUND).status["capacity"] == capacity
 
 
 def test_a_claim_shows_the_attributes_of_its_volume_and_the_size_before_an_unfinished_expansion():
