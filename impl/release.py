@@ -37,7 +37,7 @@ and its hash of a pod template is the same in all releases.
 
 - 1.35 (API server, scheduler, controllers): Pods have the field `workloadRef`, which 1.35 drops and 1.36 removes; fixes of
   asynchronous preemption; the wording of a StatefulSet's Events.
-- 1.36 (API server): A resize may add `spec.resources`. The scheduler's role may create and delete ResourceClaims.
+- 1.36 (API server): The scheduler's role may create and delete ResourceClaims.
 - 1.36 (scheduler, controllers): ImageLocality counts image volumes. Queueing hints consider nominated pods.
 - 1.37 (API server): The node name in a binding is validated. A CSINode has an empty `status`, with its subresource. An object
   whose namespace has been deleted can still be updated (k/k#140661).
@@ -378,6 +378,11 @@ class Behaviour(Enum):
         "Preemption sends no request for a victim that is terminating already. Otherwise it marks and deletes that one, too.",
         "pkg/scheduler/framework/preemption, prepareCandidateAsync",
     )
+    BOUND_NOMINEES_REQUEUE_NOTHING = Row(
+        Release.V1_35,
+        "The binding of a nominated pod is not taken for its deletion, which retries the pods that its nomination has kept out.",
+        "pkg/scheduler/eventhandlers.go, deletePodFromSchedulingQueue",
+    )
     BALANCE_SCORES_CHANGE = Row(
         Release.V1_36,
         "NodeResourcesBalancedAllocation scores how a pod changes the balance of a node, not the balance with the pod.",
@@ -536,13 +541,19 @@ class Behaviour(Enum):
         Release.V1_36,
         "The status of a pod keeps its `extendedResourceClaimStatus`, and the `allocatedResourcesStatus` of its containers.",
         "pkg/api/pod/util.go, dropDisabledPodStatusFields",
-        gates=("DRAExtendedResource", "ResourceHealthStatus"),
+        gates=("DRAExtendedResource", "ResourceHealthStatus", "ResourceHealthStatusMessage"),
     )
     MUTATING_POLICIES = Row(
         Release.V1_36,
         "MutatingAdmissionPolicies and their bindings can be created.",
         "pkg/features/kube_features.go",
         gates=("MutatingAdmissionPolicy",),
+    )
+    USER_NAMESPACE_OF_NODE_STORED = Row(
+        Release.V1_37,
+        "The status of a node keeps its `nodeInfo.runningInUserNamespace`.",
+        "pkg/features/kube_features.go",
+        gates=("KubeletInUserNamespace",),
     )
     TEMPLATE_IMAGE_REFERENCE_REQUIRED = Row(
         Release.V1_37,

@@ -42,9 +42,13 @@ class Requirement(NamedTuple):
                 return value is None
             case operator:
                 # The API server accepts a node affinity whose bound is no number.
-                if value is None or not all(re.fullmatch(r"[-+]?\d+", text) for text in (value, self.values[0])):
+                if value is None or not (_is_int64(value) and _is_int64(self.values[0])):
                     return False
                 return int(value) > int(self.values[0]) if operator == ">" else int(value) < int(self.values[0])
+
+
+def _is_int64(text: str) -> bool:
+    return bool(re.fullmatch(r"[-+]?0*[0-9]{1,19}", text)) and -(2**63) <= int(text) < 2**63
 
 
 class Selector(NamedTuple):

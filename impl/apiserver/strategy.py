@@ -91,7 +91,7 @@ class Strategy:
         """Fill in the fields that the client has left out."""
 
     def adapt(self, value: Object, release: Release) -> None:
-        """Fill in or drop the fields of a defaulted object that depend on the release."""
+        """Convert a defaulted object as the server of a release does with the body of a request. Raises NotDecodable."""
 
     def stored(self, value: Object) -> Object:
         """The object as it is stored and validated, from the version of this kind that clients see."""

@@ -12,6 +12,7 @@ from kubeproof.impl.apiserver.custom.conversion import for_store, in_version
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 from kubeproof.impl.apiserver.managed_fields.tracking import keep_times, tracker_of
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.releases.dropping import drop_pod_level_resize
 from kubeproof.impl.apiserver.releases.kinds import is_served
 from kubeproof.impl.apiserver.releases.validation import validate
 from kubeproof.impl.apiserver.schema import encode
@@ -192,6 +193,8 @@ def _prepare(target: Target, value: Object, old: Object, context: Context) -> No
     if version and str(version) != before["resourceVersion"]:
         raise conflict(target, MODIFIED)
     strategy.prepare_for_update(value, old, target.subresource)
+    if target.subresource == "resize":
+        drop_pod_level_resize(value, old, context.settings.release)
     strategy.note_time(value, old, context.now)
     metadata.carry_over(value, old, is_new_generation=strategy.is_new_generation(value, old, target.subresource))
     given["resourceVersion"] = before["resourceVersion"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.client.controller import Failed, sent
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import REPLICA_SETS, Object, create, replace
@@ -20,7 +21,6 @@ from kubeproof.impl.release import Behaviour, Release
 MAXIMUM = "deployment.kubernetes.io/max-replicas"
 REVISION = "deployment.kubernetes.io/revision"
 HISTORY = "deployment.kubernetes.io/revision-history"
-ROLLBACK = "deprecated.deployment.rollback.to"
 HISTORY_MAX = 2000
 """Characters, after which the earliest revisions are forgotten."""
 OWN = (

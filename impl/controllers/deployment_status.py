@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator
+from math import inf
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import sent
@@ -29,7 +30,7 @@ def with_condition(deployment: Object, type_: str, status: str, reason: str, mes
     old = condition(deployment, type_)
     if old and (old["status"], old.get("reason")) == (status, reason):
         return deployment
-    since = old["lastTransitionTime"] if old and old["status"] == status else timestamp(now)
+    since = old.get("lastTransitionTime") if old and old["status"] == status else timestamp(now)
     times = {"lastUpdateTime": timestamp(now), "lastTransitionTime": since}
     new = {"type": type_, "status": status, "reason": reason, "message": message, **times}
     return _with_conditions(deployment, [*_others(deployment, type_), new])
@@ -85,9 +86,14 @@ def report(rollout: Rollout, now: float, release: Release, *, is_rolling: bool) 
         new = _with_failure(rollout, new)
     yield from written(old, new)
     found, deadline = condition(new, PROGRESSING), deadline_s(new)
-    if not is_rolling or deadline is None or found is None or found["reason"] in (COMPLETE, TIMED_OUT):
+    if not is_rolling or deadline is None or found is None or found.get("reason") in (COMPLETE, TIMED_OUT):
         return None
-    return max(seconds(found["lastUpdateTime"]) + deadline - now, 0) + 1
+    return max(_read_update_time(found) + deadline - now, 0) + 1
+
+
+def _read_update_time(progress: Object) -> float:
+    """A condition that a user has written may lack its time, which Go reads as the year 1."""
+    return seconds(progress["lastUpdateTime"]) if progress.get("lastUpdateTime") else -inf
 
 
 def _counts(rollout: Rollout) -> Object:
@@ -119,7 +125,7 @@ def _with_progress(rollout: Rollout, deployment: Object, now: float) -> Object:
     present, deadline = condition(deployment, PROGRESSING), deadline_s(deployment)
     if deadline is None:
         return _with_conditions(deployment, _others(deployment, PROGRESSING))
-    if present and present["reason"] == COMPLETE and new.get("replicas", 0) == new.get("updatedReplicas", 0):
+    if present and present.get("reason") == COMPLETE and new.get("replicas", 0) == new.get("updatedReplicas", 0):
         return deployment  # pods that fail after a rollout do not begin a new one
     subject = f'ReplicaSet "{rollout.newest["metadata"]["name"]}"' if rollout.newest else f'Deployment "{_name(deployment)}"'
     if is_complete(rollout, new):
@@ -129,9 +135,9 @@ def _with_progress(rollout: Rollout, deployment: Object, now: float) -> Object:
         fresh = _with_conditions(deployment, _others(deployment, PROGRESSING))
         fresh = progressing(fresh, "True", "ReplicaSetUpdated", f"{subject} is progressing.", now)
         if present and present["status"] == "True":
-            fresh["status"]["conditions"][-1]["lastTransitionTime"] = present["lastTransitionTime"]
+            fresh["status"]["conditions"][-1]["lastTransitionTime"] = present.get("lastTransitionTime")
         return fresh
-    if present and present["reason"] != COMPLETE and seconds(present["lastUpdateTime"]) + deadline < now:
+    if present and present.get("reason") != COMPLETE and _read_update_time(present) + deadline < now:
         return progressing(deployment, "False", TIMED_OUT, f"{subject} has timed out progressing.", now)
     return deployment
 
@@ -154,9 +160,9 @@ def _with_failure(rollout: Rollout, deployment: Object) -> Object:
     shown = condition(deployment, FAILURE)
     if shown and (shown["status"], shown.get("reason")) == (failure["status"], failure.get("reason")):
         return deployment
-    times = {"lastUpdateTime": failure["lastTransitionTime"]}
+    times = {"lastUpdateTime": failure.get("lastTransitionTime")}
     if shown and shown["status"] == failure["status"]:
-        times["lastTransitionTime"] = shown["lastTransitionTime"]
+        times["lastTransitionTime"] = shown.get("lastTransitionTime")
     return _with_conditions(deployment, [*others, failure | times])
 
 

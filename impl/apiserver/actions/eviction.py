@@ -13,6 +13,7 @@ from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError, Cause, bad_request, method_not_allowed
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.registry import pod_status
 from kubeproof.impl.apiserver.registry.pod_conditions import set_condition
 from kubeproof.impl.apiserver.registry.pod_disruption_budget import POD_DISRUPTION_BUDGET, set_allowance
 from kubeproof.impl.apiserver.storage import ListOptions, NotFound, Operation, PreconditionFailed
@@ -165,6 +166,7 @@ def _announce(target: Target, options: DeleteOptions, now: str) -> Operation[Obj
             return None  # the deletion is going to reject it
         status = pod["status"] | {"conditions": list(pod["status"].get("conditions") or ())}
         set_condition(status, EVICTED, now)
+        pod_status.carry_over(status, pod["status"])
         try:
             return (yield from storage.replace(target.key, pod | {"status": status}, pod))
         except (PreconditionFailed, NotFound):

@@ -37,6 +37,7 @@ from kubeproof.impl.apiserver.custom.lifecycle import DefinitionLifecycle
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.unimplemented import Unimplemented
+from kubeproof.impl.release import Behaviour
 
 DEFAULT_PLUGINS = frozenset(
     """NamespaceLifecycle LimitRanger ServiceAccount TaintNodesByCondition PodSecurity Priority DefaultTolerationSeconds
@@ -128,6 +129,8 @@ class AllPlugins(Admission):
 def _select(settings: Settings, *plugins: Admission) -> tuple[Admission, ...]:
     """Return the plugins that are enabled. A class has the name that its plugin has in Kubernetes."""
     disabled = {*settings.disabled_plugins, *(OPTIONAL_PLUGINS - settings.enabled_plugins)}
+    if not settings.release.has(Behaviour.POD_CHANGES_CHECKED_WITH_NODE):
+        disabled |= {NodeDeclaredFeatureValidator.__name__, PodResizeValidator.__name__}
     if settings.allows_privileged:
         disabled.add(NoPrivilegedContainers.__name__)
     return tuple(plugin for plugin in plugins if type(plugin).__name__ not in disabled)

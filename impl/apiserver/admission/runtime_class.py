@@ -9,6 +9,8 @@ from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.apiserver.strategy import Object
 
+OTHER_OVERHEAD = "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead"
+
 
 class RuntimeClass(Admission):
     """Completes the pod, and rejects one that says something else."""
@@ -25,12 +27,20 @@ class RuntimeClass(Admission):
         found = yield from self._class(write)
         if overhead := found.get("overhead", {}).get("podFixed"):
             if spec.get("overhead") and parsed(spec["overhead"]) != parsed(overhead):
-                raise forbidden(write, "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead")
+                raise forbidden(write, OTHER_OVERHEAD)
             spec["overhead"] = dict(overhead)
-        elif "overhead" in spec:
-            raise forbidden(write, "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead")
         if scheduling := found.get("scheduling"):
             _place(write, spec, scheduling)
+
+    def validate(self, write: Write, context: Context) -> Operation[None]:  # noqa: ARG002
+        if write.value is None or write.old is not None or write.target.subresource:
+            return
+        found = yield from self._class(write)
+        overhead, given = found.get("overhead", {}).get("podFixed"), write.value["spec"].get("overhead")
+        if given and "overhead" not in found:
+            raise forbidden(write, "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead")
+        if parsed(given) != parsed(overhead):
+            raise forbidden(write, OTHER_OVERHEAD)
 
     def _class(self, write: Write) -> Operation[Object]:
         """The class that a pod names. Raises ApiError if there is none."""

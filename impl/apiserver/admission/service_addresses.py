@@ -5,6 +5,7 @@ They are reserved before a service is written, and released after it has given t
 
 from __future__ import annotations
 
+from contextlib import suppress
 from ipaddress import IPv4Address
 from typing import NamedTuple, NoReturn
 
@@ -13,9 +14,13 @@ from kubeproof.impl.apiserver.admission import reservations
 from kubeproof.impl.apiserver.admission.reservations import AlreadyReserved, Exhausted, Pool
 from kubeproof.impl.apiserver.admission.service_families import FAMILY, align_addresses, choose_families
 from kubeproof.impl.apiserver.context import Admission, Context, Write
+from kubeproof.impl.apiserver.delete_options import DeleteOptions
+from kubeproof.impl.apiserver.deletion import delete
 from kubeproof.impl.apiserver.errors import ApiError, Cause, internal_error, invalid_value
 from kubeproof.impl.apiserver.metadata import later
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
+from kubeproof.impl.apiserver.paths import Target
+from kubeproof.impl.apiserver.registry.endpoints import ENDPOINTS
 from kubeproof.impl.apiserver.registry.service import WITH_NODE_PORTS, is_headless, needs_health_check
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import ListOptions, Operation
@@ -104,6 +109,11 @@ class ServiceAddresses(Admission):
         new = held(write.value["spec"], pools) if write.value else set()
         for each in sorted(held(write.old["spec"], pools) - new):
             yield from reservations.release(each.pool, each.number)
+        if write.value is None:
+            # The server itself deletes the Endpoints of a Service, without admission (storage.go, afterDelete).
+            endpoints = Target(ENDPOINTS, write.target.namespace, write.target.name)
+            with suppress(ApiError):
+                yield from delete(endpoints, DeleteOptions(), Admission(), context)
 
 
 def repair(context: Context) -> Operation[None]:

@@ -10,7 +10,9 @@ from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_m
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
 from kubeproof.impl.apiserver.registry import pod_template
+from kubeproof.impl.apiserver.registry.numeric_annotations import normalize_annotation
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
+from kubeproof.impl.release import Release
 
 COUNTS = ("currentNumberScheduled", "numberMisscheduled", "desiredNumberScheduled", "numberReady")
 MORE_COUNTS = ("updatedNumberScheduled", "numberAvailable", "numberUnavailable")
@@ -20,7 +22,7 @@ TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
 
 
 class DaemonSetStrategy(Strategy):
-    """The server counts changes of the template, whatever clients write. They see the number as an annotation."""
+    """The server counts changes of the template. Clients see the number as an annotation, and set it only at the creation."""
 
     keeps_generation = True
     empty = MappingProxyType({"spec": {"templateGeneration": 0}})
@@ -37,6 +39,9 @@ class DaemonSetStrategy(Strategy):
         elif strategy.get("rollingUpdate") is not None:  # Kubernetes' internal type cannot leave them out
             fill(strategy["rollingUpdate"], maxUnavailable=0, maxSurge=0)
 
+    def adapt(self, value: Object, release: Release) -> None:  # noqa: ARG002
+        normalize_annotation(value, TEMPLATE_GENERATION)
+
     def stored(self, value: Object) -> Object:
         given = (value["metadata"].get("annotations") or {}).pop(TEMPLATE_GENERATION, "")
         value["spec"]["templateGeneration"] = int(given[:18]) if given.isdecimal() else 0
@@ -49,7 +54,7 @@ class DaemonSetStrategy(Strategy):
 
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {}
-        value["spec"]["templateGeneration"] = 1
+        value["spec"]["templateGeneration"] = value["spec"]["templateGeneration"] or 1
 
     def prepare_for_update(self, value: Object, old: Object, subresource: str) -> None:
         super().prepare_for_update(value, old, subresource)

@@ -9,10 +9,14 @@ from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_m
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, not_supported
 from kubeproof.impl.apiserver.registry import pod_template
+from kubeproof.impl.apiserver.registry.numeric_annotations import normalize_annotation
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
+from kubeproof.impl.release import Release
 
 COUNTS = ("replicas", "updatedReplicas", "readyReplicas", "availableReplicas")
 TYPES = ("Recreate", "RollingUpdate")
+ROLLBACK = "deprecated.deployment.rollback.to"
+"""The annotation that stands for the field `rollbackTo` of older versions."""
 
 
 class DeploymentStrategy(Strategy):
@@ -33,6 +37,11 @@ class DeploymentStrategy(Strategy):
         if strategy["type"] == "RollingUpdate":
             fill(part(strategy, "rollingUpdate"), maxSurge="25%", maxUnavailable="25%")
 
+    def adapt(self, value: Object, release: Release) -> None:  # noqa: ARG002
+        if (value["metadata"].get("annotations") or {}).get(ROLLBACK) == "":
+            del value["metadata"]["annotations"][ROLLBACK]
+        normalize_annotation(value, ROLLBACK)
+
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {}
 
@@ -51,6 +60,8 @@ class DeploymentStrategy(Strategy):
             yield from at_least(f"spec.{name}", spec.get(name))
         if (deadline := spec["progressDeadlineSeconds"]) <= (spec.get("minReadySeconds") or 0):
             yield invalid_value("spec.progressDeadlineSeconds", deadline, "must be greater than minReadySeconds")
+        if (value["metadata"].get("annotations") or {}).get(ROLLBACK, "").startswith("-"):
+            yield invalid_value("spec.rollback.version", value["metadata"]["annotations"][ROLLBACK], "must not be negative")
         if old is not None:
             yield from immutable("spec.selector", spec.get("selector"), old["spec"].get("selector"))
 

@@ -169,7 +169,8 @@ def _success_policy(rules: Sequence[Object], completions: int, field: str) -> It
 
 
 def _not_indexed(spec: Object, field: str) -> Iterator[Cause]:
-    for name in (*INDEX_COUNTS, "successPolicy"):
+    has_valid_mode = (spec.get("completionMode") or "NonIndexed") in MODES
+    for name in (*INDEX_COUNTS, "successPolicy") if has_valid_mode else ("successPolicy",):
         if spec.get(name) is not None:
             yield invalid_value(f"{field}.{name}", spec[name], "requires indexed completion mode")
 
@@ -237,8 +238,13 @@ def _changes(spec: Object, old: Object) -> Iterator[Cause]:
     conditions = [each["type"] for each in status.get("conditions") or () if each.get("status") == "True"]
     if before.get("suspend") and not status.get("active") and (not status.get("startTime") or "Suspended" in conditions):
         yield from immutable("spec.template.spec", _fixed(spec["template"]["spec"]), _fixed(before["template"]["spec"]))
+        yield from immutable("spec.template", _fixed_metadata(spec["template"]), _fixed_metadata(before["template"]))
     else:
         yield from immutable("spec.template", spec["template"], before["template"])
+
+
+def _fixed_metadata(template: Object) -> Object:
+    return {name: value for name, value in template["metadata"].items() if value and name not in ("labels", "annotations")}
 
 
 def _fixed(pod: Object) -> Object:

@@ -27,6 +27,9 @@ class NodeStrategy(Strategy):
             spec["podCIDR"] = many[0]
         if status.get("capacity") and not status.get("allocatable"):
             status["allocatable"] = dict(status["capacity"])
+        # The dynamic configuration of kubelets was removed, so no node can get these fields any more.
+        spec.pop("configSource", None)
+        status.pop("config", None)
 
     def prepare_for_create(self, value: Object) -> None:
         pass
@@ -37,8 +40,8 @@ class NodeStrategy(Strategy):
         for name in ("capacity", "allocatable"):
             for resource, amount in (status.get(name) or {}).items():
                 yield from resource_names.amount(resource, amount, f"status.{name}.{resource}")
+        yield from _validated_ranges(spec.get("podCIDRs") or [])
         if old is None:
-            yield from _validated_ranges(spec.get("podCIDRs") or [])
             return
         present = status.get("addresses") or []
         for number, address in enumerate(present):
@@ -47,6 +50,8 @@ class NodeStrategy(Strategy):
         for name in ("podCIDRs", "providerID"):
             if old["spec"].get(name) and spec.get(name) != old["spec"][name]:
                 yield forbidden_field(f"spec.{name}", f'node updates may not change {name} except from "" to valid')
+        if spec.get("externalID") != old["spec"].get("externalID"):
+            yield forbidden_field("spec.externalID", "may not be updated")
 
     def fields(self, value: Object) -> Mapping[str, str]:
         is_unschedulable = bool((value.get("spec") or {}).get("unschedulable"))
@@ -76,7 +81,6 @@ def validated_taints(taints: list[Object], path: str) -> Iterator[Cause]:
 def _validated_ranges(ranges: list[str]) -> Iterator[Cause]:
     for number, each in enumerate(ranges):
         yield from addresses.cidr(f"spec.podCIDRs[{number}]", each)
-    yield from checks.unique("spec.podCIDRs[{}]", ranges)
     if len(ranges) > 1 and sorted(":" in each for each in ranges) != [False, True]:
         yield invalid_value("spec.podCIDRs", ranges, "may specify no more than one CIDR for each IP family")
 

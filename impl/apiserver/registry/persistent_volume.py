@@ -113,6 +113,9 @@ def _source(spec: Object, volume: str) -> Iterator[Cause]:
     if not found:
         yield required("spec", "must specify a volume type")
         return
+    if "flexVolume" in found[1:]:  # Kubernetes forgets to ask whether it is the first source (ValidatePersistentVolumeSpec).
+        found.remove("flexVolume")
+        yield from volume_sources.problems("flexVolume", spec["flexVolume"], "spec", is_persistent=True)
     yield from volume_sources.additional_problems(found, "spec")
     name, source = found[0], spec[found[0]]
     yield from volume_sources.problems(name, source, "spec", is_persistent=True)

@@ -32,8 +32,8 @@ def requested_storage(value: Mapping[str, Any]) -> int:
 
 
 def storage_class(value: Mapping[str, Any]) -> str:
-    """The name of the class of a claim; "" if it has none. An old annotation has precedence."""
-    name: str = (value["metadata"].get("annotations") or {}).get(OLD_CLASS) or value["spec"].get("storageClassName") or ""
+    """The name of the class of a claim; "" if it has none. An old annotation has precedence, even if it is empty."""
+    name: str = (value["metadata"].get("annotations") or {}).get(OLD_CLASS, value["spec"].get("storageClassName")) or ""
     return name
 
 
@@ -101,14 +101,14 @@ def _status(status: Object) -> Iterator[Cause]:
 def _align_sources(spec: Object, old: Object) -> None:
     """Let `dataSource` and `dataSourceRef` say the same, if only one is given.
 
-    References into other namespaces are dropped, and from `dataSource` all that it did not support before `dataSourceRef`.
+    References into other namespaces are dropped. So is a `dataSource` alone, with a kind that only `dataSourceRef` supports.
     """
-    given = spec.get("dataSource", {})
-    is_supported = (given.get("apiGroup") or "", given.get("kind")) in SOURCES
-    if not is_supported and not {"dataSource", "dataSourceRef"} & old.keys():
-        spec.pop("dataSource", None)
     if (spec.get("dataSourceRef") or {}).get("namespace"):
         del spec["dataSourceRef"]
+    given = spec.get("dataSource", {})
+    is_supported = (given.get("apiGroup") or "", given.get("kind")) in SOURCES
+    if not is_supported and "dataSourceRef" not in spec and not {"dataSource", "dataSourceRef"} & old.keys():
+        spec.pop("dataSource", None)
     source, reference = spec.get("dataSource"), spec.get("dataSourceRef")
     if source and not reference:
         spec["dataSourceRef"] = dict(source)
@@ -148,8 +148,10 @@ def _validated_change(value: Object, old: Object) -> Iterator[Cause]:
     if size < before and size <= capacity:
         yield forbidden_field("spec.resources.requests.storage", "field can not be less than status.capacity")
     yield from checks.immutable("volumeMode", value["spec"]["volumeMode"], old["spec"]["volumeMode"])
-    if old["spec"].get("volumeAttributesClassName") is not None and not value["spec"].get("volumeAttributesClassName"):
-        yield forbidden_field("spec.volumeAttributesClassName", "it can be changed, but not be removed")
+    wanted = value["spec"].get("volumeAttributesClassName")
+    is_removed = not wanted and wanted != old["spec"].get("volumeAttributesClassName")
+    if is_removed and "currentVolumeAttributesClassName" in old["status"]:
+        yield forbidden_field("spec.volumeAttributesClassName", "it cannot be removed once the volume has a class")
     annotations = ((each["metadata"].get("annotations") or {}).get(OLD_CLASS) or "" for each in (value, old))
     yield from checks.immutable(f"metadata.annotations.{OLD_CLASS}", *annotations)
 

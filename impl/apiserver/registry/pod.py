@@ -52,16 +52,15 @@ class PodStrategy(Strategy):
             for port in container.get("ports") or () if spec.get("hostNetwork") else ():
                 port["hostPort"] = port.get("hostPort") or port.get("containerPort")
         pod_level_resources.default(spec)
-        status = value.get("status") or {}
-        for one, many in (("podIP", "podIPs"), ("hostIP", "hostIPs")):
-            if status.get(one) and not status.get(many) and one == "podIP":
-                status[many] = [{"ip": status[one]}]
+        pod_status.default(value.get("status") or {})
 
     def prepare_for_create(self, value: Object) -> None:
         pod_spec.share_account(value["spec"])
         pod_scheduling.merge_label_keys(value["spec"], value["metadata"].get("labels") or {})
         pod_annotations.copy_app_armor(value)
-        value["status"] = {"phase": "Pending", "qosClass": quality_of_service(value["spec"])}
+        # A client that sends a class keeps it, whatever the resources are (GetPodQOS).
+        qos_class = (value.get("status") or {}).get("qosClass") or quality_of_service(value["spec"])
+        value["status"] = {"phase": "Pending", "qosClass": qos_class}
         if value["spec"].get("schedulingGates"):
             set_condition(value["status"], GATED, value["metadata"]["creationTimestamp"])
 
@@ -70,7 +69,7 @@ class PodStrategy(Strategy):
         if subresource == "status":
             value["spec"] = old["spec"]
             metadata["ownerReferences"] = before.get("ownerReferences")
-            fill(value["status"], qosClass=old["status"].get("qosClass"))
+            pod_status.carry_over(value["status"], old["status"])
             return
         value["status"] = old["status"]
         if not subresource:
@@ -103,6 +102,8 @@ class PodStrategy(Strategy):
                 yield forbidden_field("spec.nodeName", "cannot be set until all schedulingGates have been cleared")
         elif subresource == "resize":
             yield from pod_resize.problems(value, old)
+        elif subresource == "ephemeralcontainers" and pod_annotations.MIRROR in annotations:
+            yield forbidden_field("[]", "static pods do not support ephemeral containers")
         elif subresource == "ephemeralcontainers":
             yield from pod_updates.ephemeral_problems(spec, old["spec"])
         else:

@@ -45,7 +45,7 @@ def problems(spec: Object, field: str) -> Iterator[Cause]:
     limits, requests = amounts(resources, "limits"), amounts(resources, "requests")
     for kind, found in (("limits", limits), ("requests", requests)):
         for name in found:
-            if name in pod_resources.STANDARD and not _is_supported(name):
+            if not _is_supported(name) and not any(pod_resources.name_problems(name, field)):
                 yield not_supported(f"{field}.{kind}[{name}]", name, (*QOS, HUGE_PAGES))
     for kind, present in (("requests", requests), ("limits", limits)):
         for name, amount in _of_containers(spec, kind).items():

@@ -38,11 +38,11 @@ def problems(pod: Object, old_pod: Object) -> Iterator[Cause]:
     """Problems with a resize, which keeps the quality of service."""
     spec, old = pod["spec"], old_pod["spec"]
     if MIRROR in (old_pod["metadata"].get("annotations") or {}) or (old.get("os") or {}).get("name") == "windows":
-        yield forbidden_field("", "static and windows pods cannot be resized")
+        yield forbidden_field("[]", "static and windows pods cannot be resized")
         return
-    if quality_of_service(spec) != quality_of_service(old):
+    if quality_of_service(spec) != (old_pod["status"].get("qosClass") or quality_of_service(old)):
         yield invalid_value("spec", spec, "Pod QOS Class may not change as a result of resizing")
-    running = [each for each in old_pod["status"].get("containerStatuses") or () if (each.get("state") or {}).get("running")]
+    running = [each for each in old_pod["status"].get("containerStatuses") or () if "running" in (each.get("state") or {})]
     if running and running[0].get("resources") is None:
         yield forbidden_field("spec", "Pod running on node without support for resize")
     yield from _resources(spec, old, "spec.resources")

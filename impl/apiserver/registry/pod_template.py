@@ -92,8 +92,8 @@ def count_problems(status: Object, old: Object | None, counts: tuple[str, ...], 
     """Problems with numbers in a new status: none is negative, and no number of pods larger than the one named `most`."""
     for name in OTHER_COUNTS:
         yield from at_least(f"status.{name}", status.get(name))
-    collisions = status.get("collisionCount") or 0
-    if old is not None and collisions < (old["status"].get("collisionCount") or 0):
+    collisions, before = status.get("collisionCount"), old["status"].get("collisionCount") if old else None
+    if before is not None and (collisions is None or collisions < before):
         yield invalid_value("status.collisionCount", collisions, "cannot be decremented")
     for name in counts:
         yield from at_least(f"status.{name}", status.get(name))

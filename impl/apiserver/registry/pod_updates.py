@@ -42,13 +42,18 @@ def problems(spec: Object, old: Object) -> Iterator[Cause]:
 
 def _fixed(spec: Object, is_free: Object, *, has_gates: bool) -> Object:
     """The part of a specification that no update changes."""
-    fixed = {name: value for name, value in spec.items() if name not in is_free and value not in (None, [], {})}
+    fixed = {name: value for name, value in spec.items() if name not in is_free and _is_set(name, value)}
     for name in ("containers", "initContainers"):
         fixed[name] = [container | {"image": None} for container in spec.get(name) or ()]
     if has_gates:
         others = {name: each for name, each in (spec.get("affinity") or {}).items() if name != "nodeAffinity"}
         fixed = {name: value for name, value in fixed.items() if name != "affinity"} | ({"affinity": others} if others else {})
     return fixed
+
+
+def _is_set(name: str, value: object) -> bool:
+    """Return whether a field differs from an absent one. An empty list or map does not, but an empty structure does."""
+    return value not in (None, []) and (value != {} or name not in ("nodeSelector", "overhead"))
 
 
 def _tolerations(tolerations: Sequence[Object], old: Sequence[Object]) -> Iterator[Cause]:

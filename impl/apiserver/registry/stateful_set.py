@@ -94,7 +94,7 @@ def _with_claims(spec: Object) -> Object:
     """The template as its pods are: each claim is a volume, in the place of one of its name, and the host has other names."""
     template: Object = spec["template"]
     claims = [claim["metadata"].get("name") or "" for claim in spec.get("volumeClaimTemplates") or ()]
-    volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name or "claim"}} for name in claims]
+    volumes = [{"name": name, "persistentVolumeClaim": {"claimName": name}} for name in claims]
     others = [volume for volume in template["spec"].get("volumes") or () if volume.get("name") not in claims]
     own = {"volumes": [*volumes, *others], "hostname": None, "subdomain": None}
     return template | {"spec": template["spec"] | own}

@@ -8,11 +8,21 @@ from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fie
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Behaviour, Release
 
+STATUSES = "containerStatuses|initContainerStatuses|ephemeralContainerStatuses"
 FIELDS = {
-    "csidrivers.storage.k8s.io": (Behaviour.VOLUME_LIMITS_MUTABLE, "spec.nodeAllocatableUpdatePeriodSeconds"),
-    "deployments.apps": (Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas"),
-    "horizontalpodautoscalers.autoscaling": (Behaviour.AUTOSCALER_TOLERANCE, "spec.behavior.scaleUp|scaleDown.tolerance"),
-    "replicasets.apps": (Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas"),
+    "csidrivers.storage.k8s.io": [(Behaviour.VOLUME_LIMITS_MUTABLE, "spec.nodeAllocatableUpdatePeriodSeconds")],
+    "deployments.apps": [(Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas")],
+    "horizontalpodautoscalers.autoscaling": [(Behaviour.AUTOSCALER_TOLERANCE, "spec.behavior.scaleUp|scaleDown.tolerance")],
+    "nodes": [
+        (Behaviour.DECLARED_FEATURES_REQUIRED, "status.declaredFeatures"),
+        (Behaviour.USER_NAMESPACE_OF_NODE_STORED, "status.nodeInfo.runningInUserNamespace"),
+    ],
+    "pods": [
+        (Behaviour.POD_LEVEL_RESIZE, "status.allocatedResources|resources"),
+        (Behaviour.DEVICES_IN_POD_STATUS, "status.extendedResourceClaimStatus"),
+        (Behaviour.DEVICES_IN_POD_STATUS, f"status.{STATUSES}.allocatedResourcesStatus"),
+    ],
+    "replicasets.apps": [(Behaviour.TERMINATING_REPLICAS, "status.terminatingReplicas")],
 }
 POD_FIELDS = (
     (Behaviour.CONTAINER_RESTART_RULES, f"{CONTAINERS}.restartPolicy|restartPolicyRules"),
@@ -31,9 +41,14 @@ def drop_disabled_fields(value: Object, resource: str, release: Release) -> list
     return [field.path for field in dropped]
 
 
+def drop_pod_level_resize(pod: Object, old: Object, release: Release) -> None:
+    """Remove the `spec.resources` that a resize adds, unless the release supports it (dropNonResizeUpdates)."""
+    if not release.has(Behaviour.POD_LEVEL_RESIZE) and "resources" not in old["spec"]:
+        pod["spec"].pop("resources", None)
+
+
 def _find_disabled(value: Object, resource: str, release: Release) -> Iterator[Match]:
-    if resource in FIELDS:
-        behaviour, pattern = FIELDS[resource]
+    for behaviour, pattern in FIELDS.get(resource, ()):
         if not release.has(behaviour):
             yield from find_fields(value, pattern)
     for behaviour, pattern in POD_FIELDS:

@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value, required
 from kubeproof.impl.apiserver.names import LABEL, LABEL_1035
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.registry import job_status
+from kubeproof.impl.apiserver.registry import job_status, pod_status
 from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fields, find_pod_fields
 from kubeproof.impl.apiserver.releases.legacy_addresses import normalize_addresses
 from kubeproof.impl.apiserver.releases.list_functions import check_list_functions
@@ -32,17 +32,21 @@ def validate(target: Target, value: Object, old: Object | None, context: Context
         context.settings.minor
     ):
         return [*job_status.check_counters(value["status"])]
+    if target.subresource == "resize" and not release.has(Behaviour.POD_LEVEL_RESIZE) and _has_pod_level_resources(old):
+        return [forbidden_field("[]", "pods with pod-level resources cannot be resized")]
     if not release.has(Behaviour.STRICT_ADDRESSES):
         value = normalize_addresses(value, resource)
         old = old and normalize_addresses(old, resource)
     causes = [*target.kind.strategy.validate_with(value, old, target.subresource, context.libraries, context.warnings)]
     if causes:
-        tolerated = {field.path for field in _find_tolerated(value, resource, release)}
+        tolerated = {field.path for field in _find_tolerated(value, old, resource, release)}
         if Older.QOS_CLASS_MUTABLE.applies(context.settings.minor):
             tolerated.add("status.qosClass")
         causes = [cause for cause in causes if cause.field not in tolerated]
         if resource == "storageclasses.storage.k8s.io" and not release.has(Behaviour.STORAGE_CLASS_CHANGES_INVALID):
             causes = [*map(_forbid_change_of_class, causes)]
+        if resource == "jobs.batch" and not release.has(Behaviour.SUSPENDED_JOBS_MUTABLE):
+            causes = [*map(_blame_whole_template, causes)]
     if not target.subresource:
         # What the stored object already has stays valid, so that a cluster can be upgraded or downgraded.
         known = [*_check_object(old, resource, release)] if old else []
@@ -54,19 +58,33 @@ def validate(target: Target, value: Object, old: Object | None, context: Context
     return causes
 
 
-def _find_tolerated(value: Object, resource: str, release: Release) -> Iterator[Match]:
+def _has_pod_level_resources(pod: Object | None) -> bool:
+    return any(field.value for field in find_fields(pod, "spec.resources.requests|limits"))
+
+
+def _find_tolerated(value: Object, old: Object | None, resource: str, release: Release) -> Iterator[Match]:
     """Yield the fields whose values the common rules reject and the release accepts."""
     if resource == "horizontalpodautoscalers.autoscaling" and release.has(Behaviour.AUTOSCALER_MINIMUM_OF_ZERO):
         yield from (field for field in find_fields(value, "spec.minReplicas") if field.value == 0)
     if not release.has(Behaviour.INIT_RESIZE_RESTART_REJECTED):
         policies = find_pod_fields(value, resource, "initContainers.resizePolicy.restartPolicy")
         yield from (field for field in policies if field.value == "RestartContainer")
+    if resource == "pods" and not release.has(Behaviour.CONTAINER_RESTART_RULES):
+        # The pod's policy decides alone, even for the status of a container that the pod does not have.
+        for state in find_fields(old, "status.containerStatuses|initContainerStatuses.state"):
+            if pod_status.may_restart({}, value["spec"], state.value.get("terminated", {}).get("exitCode", 0)):
+                yield state
 
 
 def _forbid_change_of_class(cause: Cause) -> Cause:
     if cause.field in ("parameters", "provisioner", "reclaimPolicy") and cause.message.endswith("field is immutable"):
         return forbidden_field(cause.field, f"updates to {cause.field} are forbidden.")
     return cause
+
+
+def _blame_whole_template(cause: Cause) -> Cause:
+    is_change = cause.field == "spec.template.spec" and cause.message.endswith("field is immutable")
+    return cause._replace(field="spec.template") if is_change else cause
 
 
 def _check_object(value: Object, resource: str, release: Release) -> Iterator[Cause]:
@@ -115,9 +133,6 @@ def _check_update(target: Target, value: Object, old: Object, release: Release) 
         case "jobs.batch", "" if not release.has(Behaviour.SUSPENDED_JOBS_MUTABLE):
             if old["status"].get("startTime") or _list_resources(value) != _list_resources(old):
                 yield from checks.immutable("spec.template", value["spec"]["template"], old["spec"]["template"])
-        case "pods", "resize" if not release.has(Behaviour.POD_LEVEL_RESIZE):
-            if any(field.value for field in find_fields(old, "spec.resources.requests|limits")):
-                yield forbidden_field("", "pods with pod-level resources cannot be resized")
         case "pods", "status" if release.has(Behaviour.BOUND_PODS_NOT_NOMINATED) and old["spec"].get("nodeName"):
             nominated = value["status"].get("nominatedNodeName")
             if nominated and nominated != old["status"].get("nominatedNodeName"):

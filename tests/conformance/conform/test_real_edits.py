@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from kubeproof.impl.controllers.deployment_revisions import MAXIMUM, REVISION, ROLLBACK
+from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
+from kubeproof.impl.controllers.deployment_revisions import MAXIMUM, REVISION
 from kubeproof.impl.controllers.rollout import DESIRED
 from tests.conformance.conform.reference_runs import workload
 from tests.conformance.conform.test_real_components import conform

@@ -104,6 +104,48 @@ def resize_a_whole_pod(release):
     return server.patch("/resize", spec={"resources": {"requests": {"cpu": "2"}}}).code
 
 
+@pytest.mark.parametrize(("release", "is_stored"), [(Release.V1_35, False), (Release.V1_36, True)])
+def test_a_pod_gets_resources_as_a_whole_only_where_these_can_be_resized(release, is_stored):
+    server = Server(release)
+    resources = {"requests": {"cpu": "1"}}
+    server.create(PODS, {"containers": make_containers(resources=resources)})
+    server.patch("/resize", spec={"resources": resources})
+    pod = server.patch("/status", status={"resources": resources}).body
+    assert ("resources" in pod["spec"], "resources" in pod["status"]) == (is_stored, is_stored)
+
+
+@experiment(Behaviour.POD_CHANGES_CHECKED_WITH_NODE, having=403, lacking=200)
+def resize_a_pod_on_a_missing_node(release):
+    server = Server(release)
+    server.create(PODS, {"nodeName": "missing", "containers": make_containers(resources={"requests": {"cpu": "1"}})})
+    return server.patch("/resize", spec={"containers": make_containers(resources={"requests": {"cpu": "2"}})}).code
+
+
+@experiment(Behaviour.DEVICES_IN_POD_STATUS, having=True, lacking=False)
+def report_the_health_of_a_device(release):
+    server = Server(release)
+    server.create(PODS, {"containers": make_containers(resources={"limits": {"example.com/gpu": "1"}})})
+    reported = {"name": "main", "allocatedResourcesStatus": [{"name": "example.com/gpu"}]}
+    [stored] = server.patch("/status", status={"containerStatuses": [reported]}).body["status"]["containerStatuses"]
+    return "allocatedResourcesStatus" in stored
+
+
+@experiment(Behaviour.USER_NAMESPACE_OF_NODE_STORED, having=True, lacking=None)
+def report_a_user_namespace(release):
+    server = Server(release)
+    server.create(requests.NODES, {}, namespace="")
+    node = server.patch("/status", status={"nodeInfo": {"runningInUserNamespace": True}}).body
+    return node["status"]["nodeInfo"].get("runningInUserNamespace")
+
+
+@pytest.mark.parametrize(("release", "code"), [(Release.V1_34, 200), (Release.V1_35, 422)])
+def test_an_unknown_container_follows_the_policy_of_its_pod_only_without_restart_rules(release, code):
+    server = Server(release)
+    server.create(PODS, CONTAINERS)
+    server.patch("/status", status={"containerStatuses": [{"name": "other", "state": {"terminated": {"exitCode": 0}}}]})
+    assert server.patch("/status", status={"containerStatuses": [{"name": "other", "state": {"running": {}}}]}).code == code
+
+
 @experiment(Behaviour.BINDING_CLEARS_NOMINATION, having=None, lacking="a")
 def bind_a_nominated_pod(release):
     server = Server(release)

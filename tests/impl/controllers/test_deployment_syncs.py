@@ -2,9 +2,10 @@
 
 import pytest
 
+from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
-from kubeproof.impl.controllers.deployment_revisions import HISTORY, MAXIMUM, REVISION, ROLLBACK
+from kubeproof.impl.controllers.deployment_revisions import HISTORY, MAXIMUM, REVISION
 from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.rollout import DESIRED, rollout_of
 from kubeproof.impl.controllers.template_hash import template_hash
@@ -204,3 +205,11 @@ def test_the_failure_of_a_replica_set_is_copied_once(shown):
     done = sync(DEPLOYMENT, edit(WEB, status=holds("ReplicaFailure", since_s=90, reason=shown)), failing)
     [failure] = [condition for condition in done.status["conditions"] if condition["type"] == "ReplicaFailure"]
     assert (failure["reason"], failure["lastTransitionTime"]) == ("FailedCreate", ago(90))
+
+
+def test_conditions_without_a_reason_or_a_time_are_infinitely_old():
+    bare = [{"type": type_, "status": "False"} for type_ in ("Available", "Progressing")]
+    stuck = make_set("new", 10, available=0, status={"conditions": [{"type": "ReplicaFailure", "status": "True"}]})
+    done = sync(DEPLOYMENT, edit(WEB, status={"replicas": 10, "updatedReplicas": 10, "conditions": bare}), stuck)
+    reasons = {"Available": "MinimumReplicasUnavailable", "Progressing": "ProgressDeadlineExceeded", "ReplicaFailure": None}
+    assert done.conditions == reasons

@@ -2,8 +2,9 @@
 
 import pytest
 
+from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.controllers import job_pods
-from kubeproof.impl.controllers.deployment_revisions import HISTORY, REVISION, ROLLBACK, annotations_of, sort_by_revision
+from kubeproof.impl.controllers.deployment_revisions import HISTORY, REVISION, annotations_of, sort_by_revision
 from kubeproof.impl.controllers.rollout import DESIRED
 from tests.impl.controllers.bench import names, new_image
 from tests.impl.controllers.test_deployment import deployed, sizes
