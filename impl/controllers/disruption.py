@@ -72,9 +72,11 @@ def _reconcile(bugs: Bugs, view: View, _memory: None, key: Key | tuple[str, Key]
     kept = {name: timestamp(end - DELETION_S) for name, end in disrupted.items()}
     status = {name: each for name, each in budget["status"].items() if name != "disruptedPods"} | counts
     status |= {"observedGeneration": budget["metadata"]["generation"]} | ({"disruptedPods": kept} if kept else {})
-    status = _with_allowance(status, "SufficientPods" if counts["disruptionsAllowed"] else "InsufficientPods", "", now)
-    if status != budget["status"]:
-        response = yield _replace_status(budget, status)
+    reason = "SufficientPods" if counts["disruptionsAllowed"] else "InsufficientPods"
+    # Of the condition, only the status and the reason are compared (ConditionsAreUpToDate).
+    shown = condition(budget, ALLOWED) or {}
+    if status != budget["status"] or (shown.get("status"), shown.get("reason")) != (_format_status(reason), reason):
+        response = yield _replace_status(budget, _with_allowance(status, reason, "", now))
         if response.code == 409:
             raise Failed(response.body["message"])
         if response.code >= 400:
@@ -187,9 +189,13 @@ def _scalable(owner: Object) -> Generator[Request, Response, Resource]:
     raise NotCountable(f"{owner['kind']} does not implement the scale subresource")
 
 
+def _format_status(reason: str) -> str:
+    return "True" if reason == "SufficientPods" else "False"
+
+
 def _with_allowance(status: Object, reason: str, message: str, now: float) -> Object:
     """The status with the condition that says whether pods may be evicted."""
-    value = "True" if reason == "SufficientPods" else "False"
+    value = _format_status(reason)
     old = condition({"status": status}, ALLOWED)
     since = old["lastTransitionTime"] if old and old["status"] == value else timestamp(now)
     new = {"type": ALLOWED, "status": value, "reason": reason, "message": message, "lastTransitionTime": since}
@@ -206,10 +212,9 @@ def _forget_target(view: View, key: Key, now: float) -> Step:
     wait = seconds(target.get("lastTransitionTime") or timestamp(0)) + DELETION_S - now
     if wait > 0:
         return Next(after_s=wait)
-    others = [each for each in pod["status"]["conditions"] if each["type"] != TARGET]
     cleared: Object = {"type": TARGET, "status": "False", "lastTransitionTime": timestamp(now)}
     cleared |= observe_generation(view.release, pod)
-    conditions = [*others, cleared]
+    conditions = [cleared if each is target else each for each in pod["status"]["conditions"]]
     yield from sent(replace(f"{PODS.path(*key)}/status", pod | {"status": pod["status"] | {"conditions": conditions}}))
     return None
 

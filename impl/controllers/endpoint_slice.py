@@ -9,14 +9,16 @@ from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
 
 from kubeproof.impl.client.conditions import has_condition
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched
+from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, NODES, PODS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers import services, topology_hints
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
+from kubeproof.impl.controllers.slice_tracker import Tracker, find_services, ignores, track
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, planned, ports_key, written
 from kubeproof.impl.controllers.ties import Pick, first
 from kubeproof.impl.controllers.topology_hints import ZONE, Prefer, is_topology_aware
@@ -24,6 +26,7 @@ from kubeproof.impl.release import Behaviour
 
 NAME = "endpointslice-controller.k8s.io"
 CLOSE = ("PreferClose", "PreferSameZone", "PreferSameNode")
+RETRIES = Retries(first_s=1, attempts=15)
 
 
 def endpoint_slices(
@@ -46,15 +49,12 @@ def endpoint_slices(
         Watched(NODES, _overloaded_services),
     )
     reconcile = partial(_reconcile, options.max_endpoints_per_slice, pick, pick_slices, pick_families, prefer, bugs)
-    return Controller("endpointslice-controller", watches, reconcile)
+    return Controller("endpointslice-controller", watches, reconcile, retries=RETRIES, ignores=ignores)
 
 
 def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
     """The service of a slice that is or was written by this controller."""
-    for value in (change.old, change.new):
-        labels = (value or {"metadata": {}})["metadata"].get("labels") or {}
-        if labels.get(MANAGED_BY) == NAME and SERVICE_NAME in labels:
-            yield Key(key_of(change.value).namespace, labels[SERVICE_NAME])
+    return find_services(NAME, (change.old, change.new))
 
 
 def _overloaded_services(view: View, change: Change) -> Iterator[Key]:
@@ -88,34 +88,35 @@ def _reconcile(
     prefer: Prefer,
     bugs: Bugs,
     view: View,
-    known: frozenset[Key] | None,
+    tracker: Tracker | None,
     key: Key,
     _now: float,
 ) -> Step:
-    """`known` are the slices that the service had in the last step."""
+    """Only the slices that this process has written are known to its tracker."""
     service = view.get(SERVICES, key)
-    if service is None or not services.selects_pods(service):
+    if service is None:
         return None
+    if not services.selects_pods(service):
+        return Next(tracker)
+    own = _list_slices(view, key)
+    tracker = (tracker or Tracker()).observe(view, NAME, key)
+    if tracker.is_stale(own):
+        return Next(tracker)
     pods, is_complete = services.pods_of(view, service, with_ended=bugs.ended_pods_published), True
     if not service["spec"].get("publishNotReadyAddresses"):
         placed = [pod for pod in pods if _node(view, pod)]
         is_complete = len(placed) == len(pods)
         pods = placed
     pods = [*pick(pods, len(pods))]
-    own = _list_slices(view, key)
-    names = frozenset(map(key_of, own))
-    missing = [view.get(ENDPOINT_SLICES, each) for each in (known or names) - names]
-    if any(each and not is_deleted(each) for each in missing):
-        # Somebody has changed the labels of a slice. Kubernetes then takes its cache for outdated, and writes no slice of the
-        # service (k8s.io/endpointslice, util/endpointslice_tracker.go, StaleSlices).
-        return Next(known)
+    known = {*tracker.known}
     families = service["spec"].get("ipFamilies") or ["IPv4"]
     for family in pick_families(families, len(families)):
         old = [each for each in pick_slices(own, len(own)) if each["addressType"] == family]
-        yield from _write(view, service, _group(view, service, pods, family), old, family, limit, pick_slices, prefer)
+        groups = _group(view, service, pods, family)
+        is_complete &= yield from track(known, _write(view, service, groups, old, family, limit, pick_slices, prefer))
     other = [each for each in own if each["addressType"] not in families]
-    yield from written(planned(other, (), {}, limit, {}), key.namespace)
-    return Next(names, has_failed=not is_complete)  # pods of unknown nodes are omitted, and tried again
+    is_complete &= yield from track(known, written(planned(other, (), {}, limit, {}), key.namespace))
+    return Next(Tracker(frozenset(known)), has_failed=not is_complete)  # pods of unknown nodes are omitted, and tried again
 
 
 def _group(view: View, service: Object, pods: list[Object], family: str) -> Iterable[Group]:
@@ -131,7 +132,7 @@ def _group(view: View, service: Object, pods: list[Object], family: str) -> Iter
 
 def _write(
     view: View, service: Object, groups: Iterable[Group], old: list[Object], family: str, limit: int, pick: Pick, prefer: Prefer
-) -> Step:
+) -> Work:
     """Bring the slices of a family of addresses up to date."""
     empty, uid = _empty(service, family), service["metadata"]["uid"]
     owned = [each for each in old if any(owner["uid"] == uid for owner in each["metadata"].get("ownerReferences") or ())]
@@ -142,11 +143,10 @@ def _write(
     plan = _plan_hints(view, matched, distribute, pick, prefer) if is_topology_aware(service) else distribute(matched)
     plan.surplus.extend([each for each in old if each not in matched])
     if len(plan.surplus) == len(old) and not plan.new:
-        if len(old) == 1 and old == owned and _is_empty(old[0], empty):
-            return None
+        if len(old) == 1 and _is_empty(old[0], empty):
+            return
         plan.new.append(empty)  # without endpoints, one slice without ports is left
     yield from written(plan, service["metadata"]["namespace"], pick, may_create=not is_deleted(service))
-    return None
 
 
 def _plan_hints(view: View, old: list[Object], distribute: Callable[[list[Object]], Plan], pick: Pick, prefer: Prefer) -> Plan:
@@ -158,7 +158,7 @@ def _plan_hints(view: View, old: list[Object], distribute: Callable[[list[Object
 
 
 def _is_empty(value: Object, empty: Object) -> bool:
-    """Whether a slice can stay as the placeholder. An empty label equals an absent one (placeholderSliceCompare)."""
+    """Whether a slice can stay as the placeholder, whoever owns it. An empty label equals an absent one."""
     differing = labels_of(value).items() ^ labels_of(empty).items()
     return not value.get("endpoints") and not value.get("ports") and not any(text for _, text in differing)
 

@@ -9,12 +9,15 @@ from collections.abc import Callable, Iterable
 from ipaddress import ip_address
 
 from kubeproof.impl.apiserver.addresses import normalize
-from kubeproof.impl.client.controller import Change, Controller, Watched, Work
+from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched
 from kubeproof.impl.client.owners import owner_reference
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.pods import is_deleted
+from kubeproof.impl.controllers.services import LEADER
+from kubeproof.impl.controllers.slice_tracker import Tracker, find_services, ignores, track
 from kubeproof.impl.controllers.slices import (
     MANAGED_BY,
     SERVICE_NAME,
@@ -31,7 +34,6 @@ from kubeproof.impl.release import Behaviour, Release
 
 NAME = "endpointslicemirroring-controller.k8s.io"
 SKIP = "endpointslice.kubernetes.io/skip-mirror"
-LEADER = "control-plane.alpha.kubernetes.io/leader"
 LEFT_OUT = ("endpoints.kubernetes.io/last-change-trigger-time", "kubectl.kubernetes.io/last-applied-configuration")
 COPIED = ("labels", "annotations", "ownerReferences")
 MOST = 1000
@@ -42,23 +44,45 @@ Misname = Callable[[Object], str]
 
 
 def _mirrored(_view: View, change: Change) -> Iterable[Key]:
-    """The service of a slice that this controller has written."""
-    labels = change.value["metadata"].get("labels") or {}
-    return (Key(key_of(change.value).namespace, labels[SERVICE_NAME]),) if labels.get(MANAGED_BY) == NAME else ()
+    """The service of a slice that is or was written by this controller."""
+    return find_services(NAME, (change.old, change.new))
+
+
+def _unless_skipped(_view: View, change: Change) -> Iterable[Key]:
+    """Endpoints that are or were to be mirrored."""
+    is_mirrored = any(value and not _is_skipped(value) for value in (change.old, change.new))
+    return (key_of(change.value),) if is_mirrored else ()
+
+
+def _without_selector(_view: View, change: Change) -> Iterable[Key]:
+    """A Service that starts or stops being one without a selector."""
+    before, after = (value is not None and not value["spec"].get("selector") for value in (change.old, change.new))
+    return (key_of(change.value),) if before != after else ()
 
 
 def reconcile(
-    view: View, _memory: None, key: Key, _now: float, pick: Pick = first, misname: Misname = lambda _new: "", limit: int = MOST
-) -> Work:
+    view: View,
+    tracker: Tracker | None,
+    key: Key,
+    _now: float,
+    pick: Pick = first,
+    misname: Misname = lambda _new: "",
+    limit: int = MOST,
+) -> Step:
     """Bring the copies of Endpoints up to date, or delete them if there is nothing to copy any more."""
     endpoints, service = view.get(ENDPOINTS, key), view.get(SERVICES, key)
     slices = view.select(ENDPOINT_SLICES, by_label, (key.namespace, SERVICE_NAME, key.name))
     own = [each for each in slices if each["metadata"]["labels"].get(MANAGED_BY) == NAME]
     if endpoints is None or service is None or service["spec"].get("selector") or _is_skipped(endpoints):
         yield from written(Plan([], [], own), key.namespace)
-        return
+        return None
+    tracker = (tracker or Tracker()).observe(view, NAME, key)
+    if tracker.is_stale(own):
+        return Next(tracker)
+    known = {*map(key_of, own)}  # Unlike the other controller, this one also knows the slices that it leaves as they are.
     plan = _recycle_wrongly(_plan(view.release, endpoints, own, pick, limit), misname)
-    yield from written(plan, key.namespace, pick, may_create=not is_deleted(endpoints))
+    has_succeeded = yield from track(known, written(plan, key.namespace, pick, may_create=not is_deleted(endpoints)))
+    return Next(Tracker(frozenset(known)), has_failed=not has_succeeded)
 
 
 def _plan(release: Release, endpoints: Object, old: list[Object], pick: Pick, limit: int) -> Plan:
@@ -139,6 +163,8 @@ def _empty(endpoints: Object, family: str) -> Object:
 
 ENDPOINT_SLICE_MIRRORING = Controller(
     "endpointslicemirroring-controller",
-    (Watched(ENDPOINTS), Watched(SERVICES), Watched(ENDPOINT_SLICES, _mirrored)),
+    (Watched(ENDPOINTS, _unless_skipped), Watched(SERVICES, _without_selector), Watched(ENDPOINT_SLICES, _mirrored)),
     reconcile,
+    retries=Retries(first_s=1, longest_s=100, attempts=15),
+    ignores=ignores,
 )

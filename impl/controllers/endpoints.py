@@ -12,6 +12,7 @@ from typing import NamedTuple
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work, sent_unless_gone
 from kubeproof.impl.client.requests import ENDPOINTS, PODS, SERVICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import Key, View, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers import services
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.namespaces import created
@@ -103,8 +104,7 @@ def _encode_port(*fields: tuple[str, object]) -> str:
 
 def _address(service: Object, pod: Object, family: str, *, is_ready: bool) -> Address:
     value: Object = {"ip": services.addresses(pod, family)[0], "targetRef": services.reference(pod)}
-    if pod["spec"].get("nodeName"):
-        value["nodeName"] = pod["spec"]["nodeName"]
+    value["nodeName"] = pod["spec"].get("nodeName", "")  # An unbound pod with an address makes the whole object invalid.
     if hostname := services.hostname(service, pod):
         value["hostname"] = hostname
     return Address(value["ip"], json.dumps(value), is_ready)
@@ -119,13 +119,18 @@ def _subset(addresses: Iterable[Address], ports: Iterable[str]) -> Object:
     return {name: each for name, each in fields.items() if each}
 
 
-def _deleted(_view: View, change: Change) -> Iterable[Key]:
-    """Endpoints that somebody has deleted come back. What else changes in them is noticed with the next change of a pod."""
-    return (key_of(change.value),) if change.new is None else ()
+def _deleted_or_left_over(_view: View, change: Change) -> Iterable[Key]:
+    """Endpoints that somebody has deleted come back. What else changes in them is noticed with the next change of a pod.
+
+    A new process syncs all Endpoints except old locks, so it deletes those without a Service (checkLeftoverEndpoints).
+    """
+    may_be_left_over = change.is_initial and services.LEADER not in (change.value["metadata"].get("annotations") or {})
+    return (key_of(change.value),) if change.new is None or may_be_left_over else ()
 
 
 ENDPOINTS_OF_SERVICES = Controller(
     "endpoint-controller",
-    (Watched(SERVICES), Watched(PODS, services.services_of_pod), Watched(ENDPOINTS, _deleted)),
+    (Watched(SERVICES), Watched(PODS, services.services_of_pod), Watched(ENDPOINTS, _deleted_or_left_over)),
     reconcile,
+    retries=Retries(attempts=15),
 )

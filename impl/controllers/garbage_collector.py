@@ -57,7 +57,7 @@ def garbage_collector(bugs: Bugs) -> Controller:
 
 
 def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft]:
-    """The object itself, its dependents when it is deleted, and owners that need not wait for it any more.
+    """The dependents of an object that is deleted, the object itself, and owners that need not wait for it any more.
 
     One that was deleted and created again while its watch was broken has changed its uid.
     """
@@ -65,18 +65,38 @@ def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft
     if old and new and _facts(old) == _facts(new):
         return
     key = key_of(change.value)
-    if new and (_owners(new) or _is_deleted(new)) and not (bugs.deletions_of_owners_only and old is None):
-        yield Item(change.resource, key)
     if new is None and change.resource not in BUILT_IN:
         yield from [Bereft(item, change.value["metadata"]["uid"]) for item, _ in _dependents(view, change.value)]
     elif new is None or _waits(new):
         yield from [item for item, _ in _dependents(view, change.value)]
+    if new and _needs_look(view, change, new) and not (bugs.deletions_of_owners_only and old is None):
+        yield Item(change.resource, key)
     if old and new and old["metadata"]["uid"] != new["metadata"]["uid"]:
         yield from [item for item, _ in _dependents(view, old)]
     for owner in _owners(old or {"metadata": {}}):
         kind = kind_of(view, owner)
         if kind and (new is None or owner not in _owners(new)):
-            yield Item(kind.resource, Key(key.namespace if kind.is_namespaced else "", owner["name"]))
+            item = Item(kind.resource, _owner_key(kind, key.namespace, owner))
+            yield item
+            yield from _list_blockers(view, item)
+
+
+def _needs_look(view: View, change: Change, value: Object) -> bool:
+    """Whether an object is deleted, or names an owner that is not cached (addDependentToOwners).
+
+    So a late dependent of an owner that already waits stays until that owner is looked at again.
+    """
+    if _is_deleted(value) or (change.is_initial and _owners(value)):
+        return True
+    return not all(_find_cached(view, key_of(value).namespace, owner) for owner in _owners(value))
+
+
+def _list_blockers(view: View, item: Item) -> list[Item]:
+    """The dependents for which an owner still waits (processDeletingDependentsItem)."""
+    owner = view.get(*item)
+    if owner is None or not _waits(owner):
+        return []
+    return [dependent for dependent, value in _dependents(view, owner) if _blocks(value, owner) and not _is_deleted(value)]
 
 
 def _facts(value: Object) -> tuple[object, ...]:
@@ -127,11 +147,14 @@ def _look(bugs: Bugs, view: View, item: Item, value: Object) -> Step:
 
 def _is_solid(view: View, item: Item, owner: Object) -> bool:
     """Whether the cache has an owner, and it does not wait for its dependents."""
+    found = _find_cached(view, item.key.namespace, owner)
+    return found is not None and not _waits(found)
+
+
+def _find_cached(view: View, namespace: str, owner: Object) -> Object | None:
     kind = kind_of(view, owner)
-    if kind is None:
-        return False
-    found = view.get(kind.resource, _owner_key(kind, item.key.namespace, owner))
-    return found is not None and found["metadata"]["uid"] == owner["uid"] and not _waits(found)
+    found = view.get(kind.resource, _owner_key(kind, namespace, owner)) if kind else None
+    return found if found and found["metadata"]["uid"] == owner["uid"] else None
 
 
 def _owner_key(kind: Stored, namespace: str, owner: Object) -> Key:

@@ -14,7 +14,7 @@ from kubeproof.impl.apiserver.admission.usage import usage_of
 from kubeproof.impl.apiserver.admission.usage.scopes import is_about
 from kubeproof.impl.apiserver.amounts import ZERO, Amounts, plus
 from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, no_keys, sent_unless_gone
-from kubeproof.impl.client.requests import DEFINITIONS, PODS, RESOURCE_QUOTAS, SERVICES, Object, replace
+from kubeproof.impl.client.requests import DEFINITIONS, PERSISTENT_VOLUME_CLAIMS, PODS, RESOURCE_QUOTAS, SERVICES, Object, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers.kinds import STORED, custom_kinds
@@ -38,10 +38,12 @@ def _custom(view: View) -> Iterable[Watched]:
     return [Watched(each.resource, partial(_quotas, each.name)) for each in custom_kinds(view) if each.is_namespaced]
 
 
-def _changed(_view: View, change: Change) -> Iterable[Key]:
-    """A quota whose limits have changed. Its status is not looked at before the next period."""
-    before = change.old["spec"] if change.old else None
-    return (key_of(change.value),) if change.new and change.new["spec"] != before else ()
+def _changed(view: View, change: Change) -> Iterable[Key]:
+    """A quota whose limits have changed, or those that counted a deleted one. Scopes and status wait for the next period."""
+    if change.new is None:
+        return _quotas(RESOURCE_QUOTAS.plural, view, change)
+    is_same = change.old is not None and change.old["spec"].get("hard") == change.new["spec"].get("hard")
+    return () if is_same else (key_of(change.new),)
 
 
 def _quotas(name: str, view: View, change: Change) -> Iterable[Key]:
@@ -49,16 +51,38 @@ def _quotas(name: str, view: View, change: Change) -> Iterable[Key]:
     if change.old is None or (change.new and not _uses_less(change)):
         return ()
     quotas = view.select(RESOURCE_QUOTAS, by_namespace, key_of(change.value).namespace)
-    return [key_of(each) for each in quotas if any(usage_of(name).counts(limit) for limit in each["spec"].get("hard") or ())]
+    return [key_of(each) for each in quotas if any(usage_of(name).counts(limit) for limit in each["status"].get("hard") or ())]
 
 
 def _uses_less(change: Change) -> bool:
-    """Whether a pod has ended, or a service has changed its type."""
+    """Whether an update may lower the usage (pkg/quota/v1/install, DefaultUpdateFilter)."""
     assert change.old
     assert change.new
     if change.resource == PODS:
-        return has_ended(change.new) and not has_ended(change.old)
-    return change.resource == SERVICES and bool(change.old["spec"]["type"] != change.new["spec"]["type"])
+        return _may_pod_use_less(change.old, change.new)
+    if change.resource == SERVICES:
+        types = {change.old["spec"]["type"], change.new["spec"]["type"]}
+        return len(types) > 1 and not types.isdisjoint(("NodePort", "LoadBalancer"))
+    return change.resource == PERSISTENT_VOLUME_CLAIMS  # Kubernetes compares two pointers here, which always differ.
+
+
+def _may_pod_use_less(old: Object, new: Object) -> bool:
+    """Whether a pod has ended, has got a deadline and so another scope, or reports that a container was resized."""
+    if _is_over(new) and not _is_over(old):
+        return True
+    if ("activeDeadlineSeconds" in old["spec"]) != ("activeDeadlineSeconds" in new["spec"]):
+        return True
+    before, after = _list_allocations(old), _list_allocations(new)
+    return any(after.get(container, resources) != resources for container, resources in before.items())
+
+
+def _is_over(pod: Object) -> bool:
+    return has_ended(pod) or pod["metadata"].get("deletionGracePeriodSeconds") == 0
+
+
+def _list_allocations(pod: Object) -> dict[tuple[str, str], Object | None]:
+    kinds = ("containerStatuses", "initContainerStatuses")
+    return {(kind, status["name"]): status.get("resources") for kind in kinds for status in pod["status"].get(kind) or ()}
 
 
 def _reconcile(period: float, view: View, _memory: None, key: Key, now: float) -> Step:

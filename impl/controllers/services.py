@@ -9,9 +9,11 @@ from ipaddress import ip_address
 from kubeproof.impl.client.controller import Change
 from kubeproof.impl.client.requests import PODS, SERVICES, Object
 from kubeproof.impl.client.view import Key, View, by_label, key_of
-from kubeproof.impl.controllers.pods import has_ended, is_ready
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
 
 HEADLESS = "service.kubernetes.io/headless"
+LEADER = "control-plane.alpha.kubernetes.io/leader"
+"""The annotation of Endpoints that serve as the lock of an election."""
 
 
 def selects_pods(service: Object) -> bool:
@@ -34,17 +36,20 @@ def pods_of(view: View, service: Object, *, with_ended: bool = False) -> list[Ob
 
 
 def services_of_pod(view: View, change: Change) -> Iterable[Key]:
-    """The services whose endpoints may change with a pod."""
-    found: dict[Key, None] = {}
-    for pod in (change.old, change.new):
-        metadata = pod["metadata"] if pod else {}
-        labels = metadata.get("labels") or {}
-        for label in labels.items():
-            for service in view.select(SERVICES, by_selector, (metadata["namespace"], *label)):
-                if service["spec"]["selector"].items() <= labels.items():
-                    found[key_of(service)] = None
-    is_same = found and change.old and change.new and _facts(change.old) == _facts(change.new)
-    return () if is_same else found
+    """The services that the change of a pod queues. If its endpoint seems the same, only those that it enters or leaves."""
+    before, after = _list_services(view, change.old), _list_services(view, change.new)
+    found = dict.fromkeys([*before, *after])
+    if found and change.old and change.new and not _has_endpoint_changed(change.old, change.new):
+        return [key for key in found if (key in before) != (key in after)]
+    return found
+
+
+def _list_services(view: View, pod: Object | None) -> list[Key]:
+    if pod is None:
+        return []
+    namespace, labels = pod["metadata"]["namespace"], (pod["metadata"].get("labels") or {}).items()
+    candidates = [service for label in labels for service in view.select(SERVICES, by_selector, (namespace, *label))]
+    return [key_of(service) for service in candidates if service["spec"]["selector"].items() <= labels]
 
 
 def by_selector(service: Object) -> Iterable[Hashable]:
@@ -53,10 +58,9 @@ def by_selector(service: Object) -> Iterable[Hashable]:
     return [(service["metadata"]["namespace"], *label) for label in sorted(selector.items())[:1]]
 
 
-def _facts(pod: Object) -> tuple[object, ...]:
-    metadata, spec, status = pod["metadata"], pod["spec"], pod["status"]
-    names = spec.get("hostname"), spec.get("subdomain"), spec.get("nodeName")
-    return metadata.get("labels"), "deletionTimestamp" in metadata, names, is_ready(pod), has_ended(pod), status.get("podIPs")
+def _has_endpoint_changed(old: Object, new: Object) -> bool:
+    """Kubernetes ignores the phase and the node, and counts each change of a terminating pod (podEndpointsChanged)."""
+    return is_deleted(new) or is_ready(old) != is_ready(new) or old["status"].get("podIPs") != new["status"].get("podIPs")
 
 
 @lru_cache(maxsize=4096)

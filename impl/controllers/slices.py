@@ -9,7 +9,9 @@ from typing import NamedTuple
 from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, Object, delete_by_name, replace
 from kubeproof.impl.client.view import key_of
+from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.namespaces import created
+from kubeproof.impl.controllers.services import HEADLESS
 from kubeproof.impl.controllers.ties import Pick, first
 
 SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
@@ -60,7 +62,7 @@ def _of_group(old: list[Object], group: Group, labels: dict[str, str], limit: in
         kept = [wanted.pop(identify_endpoint(endpoint)) for endpoint in before if identify_endpoint(endpoint) in wanted]
         if kept != before and not kept:
             surplus.append(each)
-        elif kept != before or each["metadata"].get("labels") != labels:
+        elif kept != before or _omit_headless(labels_of(each)) != _omit_headless(labels):
             changed.append(each | {"endpoints": kept, "metadata": each["metadata"] | {"labels": labels}})
         else:
             unchanged.append(each)
@@ -76,6 +78,11 @@ def _of_group(old: list[Object], group: Group, labels: dict[str, str], limit: in
         new.append(empty | {"ports": group.ports, "endpoints": []})
         left = _fill(new[-1], left, limit)
     return Plan(new, changed, surplus)
+
+
+def _omit_headless(labels: dict[str, str]) -> dict[str, str]:
+    """A slice is not updated for that label alone (setEndpointSliceLabels)."""
+    return {name: text for name, text in labels.items() if name != HEADLESS}
 
 
 def _fill(value: Object, endpoints: list[Object], limit: int) -> list[Object]:

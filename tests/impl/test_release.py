@@ -157,6 +157,18 @@ def lose_the_status_of_a_cron_job(release):
     return len(cluster.list(requests.CRON_JOBS)[0]["status"].get("active", ()))
 
 
+@experiment(Behaviour.JOB_OWNERS_VERIFIED, having=[[], []], lacking=[["DELETE jobs/foreign"]] * 2)
+def end_the_jobs_of_two_namesakes_of_a_cron_job(release):
+    limits = {"successfulJobsHistoryLimit": 0, "failedJobsHistoryLimit": 0}
+    web = make("CronJob", spec=limits | {"suspend": True})
+    writes = []
+    for other in ({"uid": "predecessor"}, {"kind": "Backup"}):
+        metadata = {"ownerReferences": [reference_to(web) | other]}
+        job = make("Job", "foreign", metadata=metadata, status=holds("Failed"))
+        writes.append(sync(cron_job(no_time_zones), web, job, release=release).writes)
+    return writes
+
+
 def copy_view(cluster, release, *resources):
     view = View(release)
     for resource in resources:
@@ -177,6 +189,16 @@ def change_a_stateful_set_during_its_sync(release):
     next(step)
     view.put(STATEFUL_SETS, key, stale | {"metadata": stale["metadata"] | {"resourceVersion": "99"}})
     return [json.loads(retry.body)["metadata"]["resourceVersion"] for retry in map(step.send, [Response(409, {})])]
+
+
+@experiment(Behaviour.STATEFUL_AVAILABILITY_TIMED, having=None, lacking=30)
+def sync_a_stateful_set_without_a_ready_pod(release):
+    cluster = Managed(release)
+    cluster.create(STATEFUL_SETS, spec=WORKLOAD | {"minReadySeconds": 30})
+    view = copy_view(cluster, release, STATEFUL_SETS, PODS, requests.CONTROLLER_REVISIONS)
+    with pytest.raises(StopIteration) as end:
+        next(stateful_set(AS_RELEASED).reconcile(view, None, Key("default", "web"), 0))
+    return end.value.value.after_s
 
 
 @experiment(Behaviour.REVISIONS_COMPARED_DECODED, having=1, lacking=2)
@@ -757,6 +779,36 @@ def wait_for_a_volume(release):
     return b"nominatedNodeName" in bodies
 
 
+def start_to_terminate(pod):
+    return pod | {"metadata": pod["metadata"] | {"deletionTimestamp": "2026-01-01T00:00:00Z"}}
+
+
+@experiment(Behaviour.TERMINATING_ASSUMED_PODS_FORGOTTEN, having=0, lacking=1)
+def count_assumed_pods_that_terminate(release):
+    scheduler, _ = start_scheduler(release, ("pods", make_pod("web")))
+    scheduler.observe("pods", start_to_terminate(make_pod("web")), 1)
+    return len(scheduler.export_cache(1).assumed)
+
+
+@experiment(Behaviour.BOUND_NOMINEES_REQUEUE_NOTHING, having=False, lacking=True)
+def bind_a_nominated_pod_to_another_node(release):
+    nominee = make_pod("nominee", containers=[{"name": "main", "resources": {"requests": {"cpu": "1000"}}}])
+    web = make_pod("web", containers=[{"name": "main", "resources": {"requests": {"cpu": "1"}}}])
+    scheduler, bodies = start_scheduler(release, ("pods", web), ("pods", nominee | {"status": {"nominatedNodeName": "a"}}))
+    assert b"Unschedulable" in bodies
+    scheduler.observe("pods", nominee | {"spec": nominee["spec"] | {"nodeName": "b"}}, 1)
+    scheduler.tick(20)
+    return bool(scheduler.schedule(20, min))
+
+
+@experiment(Behaviour.TERMINATING_VICTIMS_SKIPPED, having=False, lacking=True)
+def preempt_a_terminating_pod(release):
+    victim = start_to_terminate(make_pod("old", nodeName="a"))
+    _, bodies = start_scheduler(release, ("pods", victim), ("pods", make_pod("web", repels=["old"], priority=1)))
+    assert b"nominatedNodeName" in bodies
+    return b"DisruptionTarget" in bodies
+
+
 # ---- versions and fields
 
 
@@ -819,7 +871,7 @@ SIDECAR = {
 
 def publish_a_sidecar(release, **spec):
     cluster = Managed(release)
-    cluster.create(PODS, spec=CONTAINERS | {"initContainers": [SIDECAR]})
+    cluster.create(PODS, spec=CONTAINERS | {"initContainers": [SIDECAR], "nodeName": "unknown"})
     cluster.patch(PODS, "web/status", metadata={"labels": WEB}, status={"podIP": "10.0.0.1", "podIPs": [{"ip": "10.0.0.1"}]})
     spec |= {"selector": WEB, "publishNotReadyAddresses": True, "ports": [{"port": 80, "targetPort": "proxy"}]}
     cluster.create(requests.SERVICES, spec=spec)

@@ -123,12 +123,20 @@ def test_expectations_expire_with_a_bug():
 
 def test_a_new_list_reports_what_is_missing_as_deleted():
     changes = []
-    workers = Workers([declare(watches=(Watched(PODS, lambda _, change: changes.append(change[1:]) or ()),))])
+    workers = Workers([declare(watches=(Watched(PODS, lambda _, change: changes.append((change.old, change.new)) or ()),))])
     a, b = make_pod("a"), make_pod("b")
     workers.observe(PODS, News([Event("ADDED", a)]), 0)
     workers.observe(PODS, News([Event("ADDED", make_pod("b", managedFields=[]))]), 0)
     workers.observe(PODS, News([Event("ADDED", b)], is_new_beginning=True), 0)
     assert changes == [(None, a), (None, b), (a, None), (b, b)]
+
+
+def test_only_the_objects_of_the_first_list_are_initial():
+    changes = []
+    workers = Workers([declare(watches=(Watched(PODS, lambda _, change: changes.append(change.is_initial) or ()),))])
+    for name in ("a", "b"):
+        workers.observe(PODS, News([Event("ADDED", make_pod(name))])._replace(version=1), 0)
+    assert changes == [True, False]
 
 
 def test_the_keys_of_a_change_may_wait_for_a_batch():

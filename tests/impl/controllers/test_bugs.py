@@ -395,7 +395,7 @@ def endpoints(bugs: ClientBugs) -> bool:
     """Endpoints are ready when their pods are, however fast these change."""
     world = World(ENDPOINTS_OF_SERVICES, bugs=bugs)
     world.create("web", in_default("services"), spec={"selector": LABELS, "ports": [{"port": 80}]})
-    world.create("p", ALL_PODS, metadata={"labels": LABELS}, **POD)
+    world.create("p", ALL_PODS, metadata={"labels": LABELS}, spec=POD["spec"] | {"nodeName": "n"})
     run(world, "p")
     world.settle()
     for ready in ("False", "True"):

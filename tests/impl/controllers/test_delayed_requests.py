@@ -122,6 +122,8 @@ def test_the_slice_of_a_former_service_is_not_reused() -> None:
     world = World(endpoint_slices(DEFAULT))
     world.create("web", in_default("services"), spec=SERVICE)
     world.settle()
+    (placeholder,) = world.get(ENDPOINT_SLICES.path("default"))["items"]
+    world.patch(ENDPOINT_SLICES.path("default", placeholder["metadata"]["name"]), {"endpoints": [{"addresses": ["10.0.0.1"]}]})
     world.send("DELETE", in_default("services/web"))
     world.create("web", in_default("services"), spec=SERVICE)
     world.settle()

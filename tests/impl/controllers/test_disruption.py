@@ -163,3 +163,13 @@ def test_a_pod_that_is_not_deleted_within_two_minutes_is_no_target_any_more(stat
     cleared = pod["status"] | holds("DisruptionTarget", "False", 0, observedGeneration=1)
     assert (done.status, done.after_s) == (cleared if is_cleared else None, after_s)
     assert list_keys(DISRUPTION, None, pod) == ([("pod", KEY)] if is_cleared or after_s else [])
+
+
+def test_a_condition_with_the_right_status_and_reason_is_not_rewritten():
+    status = sync(DISRUPTION, BUDGET).status | holds("DisruptionAllowed", "False", reason="InsufficientPods", message="old")
+    assert sync(DISRUPTION, edit(BUDGET, status=status)).writes == []
+
+
+def test_only_the_first_of_two_equal_conditions_is_cleared():
+    pod = make_pod(status={"conditions": [holds("DisruptionTarget", since_s=120)["conditions"][0] for _ in range(2)]})
+    assert [each["status"] for each in sync(DISRUPTION, pod, key=("pod", KEY)).status["conditions"]] == ["False", "True"]

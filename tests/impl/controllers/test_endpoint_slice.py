@@ -64,7 +64,7 @@ def test_one_slice_stays_without_endpoints() -> None:
     cluster.settle()
     (empty,) = cluster.get(SLICES)["items"]
     add_pod(cluster, "a")
-    report(cluster, "a", phase="Succeeded")
+    report(cluster, "a", phase="Succeeded", conditions=[{"type": "Ready", "status": "False"}])
     (left,) = cluster.get(SLICES)["items"]
     assert left["metadata"]["uid"] == empty["metadata"]["uid"]
     assert not left.get("endpoints")
@@ -112,7 +112,7 @@ def test_labels_and_foreign_slices() -> None:
 
 
 @pytest.mark.parametrize("label", ["endpointslice.kubernetes.io/managed-by", "kubernetes.io/service-name"])
-def test_a_slice_with_changed_labels_is_not_replaced_until_it_is_deleted(label: str) -> None:
+def test_a_slice_with_changed_labels_is_not_replaced_even_after_its_deletion(label: str) -> None:
     cluster = world()
     add_pod(cluster, "a")
     (path,) = [f"{SLICES}/{each['metadata']['name']}" for each in cluster.get(SLICES)["items"]]
@@ -122,7 +122,65 @@ def test_a_slice_with_changed_labels_is_not_replaced_until_it_is_deleted(label: 
     cluster.do("DELETE", path)
     cluster.patch(f"{SERVICES}/web", {"metadata": {"annotations": {"a": "b"}}})
     cluster.settle()
-    assert sizes(cluster) == [2]
+    assert sizes(cluster) == []
+
+
+def find_slice(world: World) -> str:
+    world.settle()
+    (value,) = world.get(SLICES)["items"]
+    return f"{SLICES}/{value['metadata']['name']}"
+
+
+def test_a_terminating_slice_is_replaced_only_after_its_last_finalizer() -> None:
+    cluster = world()
+    path = find_slice(cluster)
+    cluster.patch(path, {"metadata": {"finalizers": ["example.com/hold"]}})
+    cluster.do("DELETE", path)
+    assert find_slice(cluster) == path
+    cluster.patch(path, {"metadata": {"finalizers": None}})
+    assert find_slice(cluster) != path
+
+
+def test_a_new_owner_of_a_slice_is_noticed_only_with_the_next_sync() -> None:
+    cluster = world()
+    add_pod(cluster, "a")
+    path = find_slice(cluster)
+    cluster.patch(path, {"metadata": {"ownerReferences": None}})
+    assert find_slice(cluster) == path
+    add_pod(cluster, "b")
+    assert find_slice(cluster) != path
+
+
+def test_a_new_process_overlooks_the_deletion_of_a_slice_that_it_has_not_written() -> None:
+    cluster = world()
+    add_pod(cluster, "a")
+    cluster.restart()
+    cluster.do("DELETE", find_slice(cluster))
+    assert sizes(cluster) == []
+
+
+def test_a_failed_write_is_retried_after_a_second() -> None:
+    cluster = world()
+    cluster.fail("POST", 1)
+    cluster.pass_time(0.9)
+    assert sizes(cluster) == []
+    cluster.pass_time(0.2)
+    assert sizes(cluster) == [0]
+
+
+def test_the_placeholder_of_a_former_service_stays() -> None:
+    cluster = world()
+    path = find_slice(cluster)
+    cluster.do("DELETE", f"{SERVICES}/web")
+    cluster.create("web", SERVICES, spec={"selector": SELECTOR, "ports": [{"port": 80}]})
+    assert find_slice(cluster) == path
+
+
+def test_a_wrong_headless_label_alone_causes_no_update() -> None:
+    cluster = world()
+    add_pod(cluster, "a")
+    cluster.patch(find_slice(cluster), {"metadata": {"labels": {"service.kubernetes.io/headless": ""}}})
+    assert "service.kubernetes.io/headless" in cluster.get(find_slice(cluster))["metadata"]["labels"]
 
 
 def add_zone(world: World, zone: str, processors: str) -> None:

@@ -4,9 +4,9 @@ import pytest
 
 from kubeproof.impl.controllers import DEFAULT, endpoints
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
-from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, LEADER, SKIP
-from kubeproof.impl.controllers.services import target_port
-from kubeproof.impl.controllers.slices import Group, planned
+from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, NAME, SKIP
+from kubeproof.impl.controllers.services import LEADER, target_port
+from kubeproof.impl.controllers.slices import MANAGED_BY, Group, planned
 from kubeproof.impl.controllers.topology_hints import ZONE, list_hinted_zones
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from tests.impl.syncs import (
@@ -158,3 +158,41 @@ def test_a_mirrored_slice_follows_its_endpoints(change, methods):
     done = sync(ENDPOINT_SLICE_MIRRORING, make("Service"), edit(original, **change), mirror)
     assert [text.split()[0] for text in done.writes] == methods
     assert (list_keys(ENDPOINT_SLICE_MIRRORING, mirror, None), list_keys(SLICES, mirror, None)) == ([KEY], [])
+
+
+BACKEND, LEAVING = make_backend(), make_backend(state="deleted")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keys"),
+    [
+        (BACKEND, edit(BACKEND, status={"phase": "Failed"}), []),
+        (BACKEND, edit(BACKEND, metadata={"labels": {"other": "label"}}), []),
+        (BACKEND, edit(BACKEND, metadata={"labels": {"app": "other"}}), [KEY]),
+        (LEAVING, edit(LEAVING, metadata={"annotations": {"a": "b"}}), [KEY]),
+    ],
+)
+def test_the_changes_of_a_pod_that_queue_its_service(old, new, keys):
+    assert list_keys(SLICES, old, new, WEB) == keys
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "keys"),
+    [
+        (make("Service"), make("Service", metadata={"annotations": {"a": "b"}}), []),
+        (make("Service"), WEB, [KEY]),
+        (None, WEB, []),
+        (None, make("Endpoints", metadata={"labels": {SKIP: "true"}}), []),
+        (None, make("EndpointSlice", metadata={"labels": {MANAGED_BY: NAME}}), []),
+    ],
+)
+def test_the_changes_that_queue_the_mirroring_of_a_service(old, new, keys):
+    assert list_keys(ENDPOINT_SLICE_MIRRORING, old, new) == keys
+
+
+def test_a_mirrored_slice_that_somebody_has_relabelled_is_not_replaced():
+    cached = make("Service"), make("Endpoints", subsets=[{"addresses": [{"ip": "10.0.0.1"}]}])
+    mirror = create_slice(*cached, controller=ENDPOINT_SLICE_MIRRORING)
+    memory = sync(ENDPOINT_SLICE_MIRRORING, *cached, mirror).memory
+    relabelled = edit(mirror, metadata={"labels": {MANAGED_BY: "other"}})
+    assert sync(ENDPOINT_SLICE_MIRRORING, *cached, relabelled, memory=memory).writes == []

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES
+from kubeproof.impl.controllers.services import LEADER
 from tests.impl.apiserver.client import in_default
 from tests.impl.controllers.test_endpoint_slice import PODS, SELECTOR, SERVICES, add_pod
 from tests.impl.controllers.world import World
@@ -54,3 +57,23 @@ def test_a_headless_service_without_ports_still_has_addresses() -> None:
     add_pod(world, "a")
     [subset] = world.get(f"{ENDPOINTS}/web")["subsets"]
     assert (len(subset["addresses"]), subset.get("ports")) == (1, None)
+
+
+@pytest.mark.parametrize(("annotations", "stays"), [({}, False), ({LEADER: "holder"}, True)])
+def test_a_new_process_deletes_endpoints_without_a_service(annotations: dict[str, str], stays: bool) -> None:
+    world = World(ENDPOINTS_OF_SERVICES)
+    world.settle()
+    world.create("web", ENDPOINTS, metadata={"annotations": annotations})
+    world.settle()
+    assert world.find(f"{ENDPOINTS}/web")
+    world.restart()
+    world.settle()
+    assert bool(world.find(f"{ENDPOINTS}/web")) == stays
+
+
+def test_an_unbound_pod_with_an_address_blocks_the_endpoints_of_its_service() -> None:
+    world = World(ENDPOINTS_OF_SERVICES)
+    add_pod(world, "a", nodeName=None)
+    world.create("web", SERVICES, spec={"selector": SELECTOR} | HTTP)
+    world.settle()
+    assert not world.find(f"{ENDPOINTS}/web")

@@ -79,9 +79,15 @@ def test_a_cycle_is_unblocked():
         (None, OWNER, []),
         (OWNER, None, ["web"]),
         (OWNER, edit(OWNER, metadata=DELETED), ["owner"]),
-        (OWNER, edit(OWNER, metadata=WAITING), ["owner", "web"]),
+        (OWNER, edit(OWNER, metadata=WAITING), ["web", "owner"]),
         (OWNER, edit(OWNER, metadata={"uid": "successor"}), ["web"]),
     ],
 )
 def test_the_objects_that_a_change_concerns(old, new, names):
     assert [item.key.name for item in list_keys(CONTROLLER, old, new, POD)] == names
+
+
+def test_a_late_dependent_of_a_waiting_owner_is_queued_only_when_another_one_goes():
+    waiting, late = edit(OWNER, metadata=WAITING), make_pod("late", owner=OWNER)
+    assert list_keys(CONTROLLER, None, late, waiting, POD) == []
+    assert [item.key.name for item in list_keys(CONTROLLER, POD, None, waiting, late)] == ["owner", "late"]

@@ -61,8 +61,13 @@ def test_wrong_usage_is_corrected_in_each_period() -> None:
     assert used(cluster) == {"pods": "2"}
 
 
-QUOTA = make("ResourceQuota", spec={"hard": {"pods": "5", "services.nodeports": "1", "count/widgets.example.com": "1"}})
+HARD = {"pods": "5", "services.nodeports": "1", "count/widgets.example.com": "1"}
+QUOTA = make("ResourceQuota", spec={"hard": HARD}, status={"hard": HARD})
 SERVICE = make("Service", spec={"type": "NodePort"})
+
+
+def report_cpu(cpu):
+    return edit(make_pod(), status={"containerStatuses": [{"name": "app", "resources": {"requests": {"cpu": cpu}}}]})
 
 
 @pytest.mark.parametrize(
@@ -73,12 +78,26 @@ SERVICE = make("Service", spec={"type": "NodePort"})
         (make_pod(state="failed"), make_pod(state="failed deleted"), []),
         (SERVICE, SERVICE, []),
         (SERVICE, edit(SERVICE, spec={"type": "ClusterIP"}), [KEY]),
+        (edit(SERVICE, spec={"type": "ClusterIP"}), edit(SERVICE, spec={"type": "ExternalName"}), []),
+        (make_pod(), edit(make_pod(state="deleted"), metadata={"deletionGracePeriodSeconds": 0}), [KEY]),
+        (make_pod(), edit(make_pod(), spec={"activeDeadlineSeconds": 1}), [KEY]),
+        (report_cpu("2"), report_cpu("1"), [KEY]),
+        (QUOTA, edit(QUOTA, spec={"scopes": ["BestEffort"]}), []),
+        (QUOTA, edit(QUOTA, spec={"hard": {"pods": "6"}}), [KEY]),
         (make("Secret"), None, []),
         (make("Secret"), make("Secret"), []),
     ],
 )
 def test_only_a_change_that_frees_a_limited_resource_starts_a_count(old, new, keys):
     assert list_keys(resource_quota(DEFAULT), old, new, QUOTA) == keys
+
+
+@pytest.mark.parametrize(
+    ("old", "new"), [(make("PersistentVolumeClaim"), make("PersistentVolumeClaim")), (make("ResourceQuota", "other"), None)]
+)
+def test_any_update_of_a_claim_and_the_deletion_of_a_quota_start_a_count(old, new):
+    quota = edit(QUOTA, status={"hard": {"requests.storage": "1", "resourcequotas": "2"}})
+    assert list_keys(resource_quota(DEFAULT), old, new, quota) == [KEY]
 
 
 def test_the_usage_of_an_unknown_kind_is_left_as_it_is():

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import takewhile
 
@@ -13,16 +13,14 @@ from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, St
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import list_metadata
 from kubeproof.conformance.systems.kubernetes.explain.subjects.slice_limits import read_mirroring_limit, read_slice_limit
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
-from kubeproof.impl.client.controller import Change, Controller, Watched
 from kubeproof.impl.client.requests import ENDPOINT_SLICES, ENDPOINTS, NODES, PODS, SERVICES, Object, Resource
-from kubeproof.impl.client.view import Key, View
+from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES, OVER_CAPACITY
 from kubeproof.impl.controllers.options import DEFAULT
-from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready, phase
-from kubeproof.impl.controllers.services import services_of_pod
+from kubeproof.impl.controllers.pods import has_ended, is_deleted, is_ready
 from kubeproof.impl.controllers.slices import SERVICE_NAME, ports_key
 from kubeproof.impl.controllers.topology_hints import ZONE, is_topology_aware, list_hinted_zones, read_capacity
 
@@ -156,19 +154,6 @@ def _digest_endpoint(pod: Object) -> object:
     return pod["metadata"]["uid"], labels_of(pod), status["podIP"], status.get("podIPs"), is_ready(pod), is_deleted(pod)
 
 
-def _list_woken_services(view: View, change: Change) -> Iterable[Key]:
-    """Return the Services that a change of a pod wakes in the release, which ignores the phase (podEndpointsChanged)."""
-    old = change.old
-    if old and change.new and not is_deleted(old):
-        change = change._replace(old=old | {"status": old["status"] | {"phase": phase(change.new)}})
-    return services_of_pod(view, change)
-
-
-def _ignore_phases(controller: Controller) -> Controller:
-    others = [watched for watched in controller.watches if watched.resource != PODS]
-    return controller._replace(watches=(*others, Watched(PODS, _list_woken_services)))
-
-
 def _doubt_size(call: Call) -> str:
     endpoints = call.body.get("endpoints") if isinstance(call.body, dict) else None
     is_large = isinstance(endpoints, list) and len(endpoints) > DEFAULT.max_endpoints_per_slice
@@ -188,7 +173,7 @@ OF_SERVICES = (
         digests={PODS: _digest_endpoint, NODES: lambda node: [labels_of(node).get(ZONE), read_capacity(node)]},
         list_needed=_list_pods_and_nodes,
         doubt=_doubt_size,
-        watcher=_ignore_phases(endpoint_slices(DEFAULT)),
+        watcher=endpoint_slices(DEFAULT),
     ),
     Subject(
         ENDPOINTS_OF_SERVICES.name,
@@ -197,7 +182,7 @@ OF_SERVICES = (
         digests={PODS: _digest_endpoint},
         list_needed=_list_pods,
         doubt=_doubt_truncation,
-        watcher=_ignore_phases(ENDPOINTS_OF_SERVICES),
+        watcher=ENDPOINTS_OF_SERVICES,
     ),
     Subject(
         ENDPOINT_SLICE_MIRRORING.name,

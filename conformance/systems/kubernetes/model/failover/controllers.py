@@ -50,7 +50,8 @@ OWNERS: Mapping[str, Owner] = {
     BUDGETS: Owner(lambda *_: DISRUPTION, (BUDGETS, "pods"), has_timeouts=False),
     # A recount from a stale cache erases what the API server has charged for a new pod.
     QUOTAS: Owner(lambda *_: resource_quota(DEFAULT), ("pods",), has_timeouts=False),
-    "services": Owner(lambda bugs, _: endpoint_slices(DEFAULT, bugs=bugs), ("pods", SLICES)),
+    # Its only timer is the backoff after an error, and that retry is a step of its own.
+    "services": Owner(lambda bugs, _: endpoint_slices(DEFAULT, bugs=bugs), ("pods", SLICES), has_timeouts=False),
 }
 CLAIM_PROTECTION = "claim protection"
 POD_COLLECTOR = "pod garbage collection"
