@@ -92,6 +92,9 @@ SPECIFICATION = Kind("a formal specification", "try `kubeproof prove FILE`", ("p
 MODEL = Kind("a model in Python", "try `kubeproof explore --model FILE`", ("explore --model", "replay --model"))
 DATADRIVEN = Kind("a test file of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
 TRACE = Kind("a log or a trace of a running system", "try `kubeproof check FILE`", ("check",))
+CASES = Kind(
+    "recorded cases of the corpus", "try `kubeproof check FILE`", ("check", "conform controller-manager", "conform scheduler")
+)
 RUN = Kind("a trace that kubeproof has saved", "try `kubeproof check FILE`", OF_RUNS)
 STEPS = Kind("a trace of a specification", "try `kubeproof check FILE --spec SPECIFICATION.py`")
 STEPS_START = re.compile(r'\s*\{\s*"(#meta|vars|sorts|initial|hidden|action"\s*:\s*"\w+"\s*,\s*"args)"')
@@ -259,6 +262,8 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
     record = _parse_object(text.partition("\n")[0])
     if record.get("kubeproof") == "run":
         return RUN
+    if record.get("of") == "corpus":
+        return CASES
     if STEPS_START.match(text) and "actor" not in record:
         return STEPS
     is_log = bool(record) and (name.endswith((".ndjson", ".jsonl", ".log")) or "\n" in text.strip() or "auditID" in record)

@@ -19,6 +19,8 @@ from kubeproof.conformance.conform.cluster import (
     survey,
 )
 from kubeproof.conformance.conform.cluster.shrinking import BUDGET_S
+from kubeproof.conformance.conform.corpus import stage
+from kubeproof.conformance.conform.corpus.trial import REPETITIONS
 from kubeproof.conformance.conform.elector import driver, pings, scene
 from kubeproof.conformance.conform.generated import excusing, shrinking, trial
 from kubeproof.conformance.conform.store import concurrency, leases, progress
@@ -37,6 +39,19 @@ OF_COMPONENTS = (
     HarnessLimit(f"{excusing.REWRITES_MAX} writes of one object", "A step of a generated plan does not converge."),
     HarnessLimit(f"{trial.REPLAYS} replays", "The failure of a generated plan counts as not recurring."),
     HarnessLimit(f"{shrinking.RUNS_MAX} runs", "The shrinking of a generated plan ends."),
+    HarnessLimit(
+        f"{stage.STEP_S} s",
+        f"A step of a case of the corpus ends, so a later write belongs to the next one. If the component was delayed, it still "
+        f"gets {stage.STEP_S - stage.SHORTER_S} s after that.",
+    ),
+    HarnessLimit(f"over {stage.DELAY_MAX_S} s of delay", "The run of a case is not compared, since the machine was too busy."),
+    HarnessLimit(
+        f"{stage.START_MAX_S} s without a watch, or {stage.BUSY_MAX_S} s without rest",
+        "The cases that share the component's process could not be run.",
+    ),
+    HarnessLimit(
+        f"{REPETITIONS} repetitions", "A case whose difference has not recurred, and that no run agrees with, is `unknown`."
+    ),
 )
 
 OF_CLUSTERS = (

@@ -74,6 +74,13 @@ def test_a_component(terminal, command, selection):
     assert PASSED.search(terminal.run(add_options(command, selection)))
 
 
+@pytest.mark.slow
+@needs_components
+def test_the_corpus(terminal):
+    link(terminal, "my-fork", "kube-controller-manager")
+    assert PASSED.search(terminal.run(read_block("docs/conform-components.md", "corpus --family")))
+
+
 def test_the_scripts_are_listed(terminal):
     """No option selects one of them."""
     assert "scripted-scheduled-replicas" in terminal.run(add_options(SCRIPTS, "--list"))

@@ -10,6 +10,7 @@ import yaml
 
 from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
 from kubeproof.conformance.conform.components import COMPONENTS, PLANS
+from kubeproof.conformance.conform.corpus.result import SOME_CASES_AGREE
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_COMPONENTS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
@@ -116,10 +117,11 @@ def tabulate_engines() -> str:
     rows = [(code(id_), sentence, code("prove")) for id_, sentence in CONTROLS.items()]
     rows.append((code(STOPS_WRITING), STOPS_WRITING_SENTENCE, code("prove")))
     rows.append((code(DEADLOCK.id), DEADLOCK.sentence, code("explore")))
-    rows.append(
-        (code(NO_NEW_DIFFERENCE), "The file of `--accepted` has each difference that has occurred.", "`check`, `conform`")
-    )
-    rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS, SAME_OUTCOMES)]
+    is_known = "The file of `--accepted` has each difference that has occurred, or the `--baseline` has it, too."
+    rows.append((code(NO_NEW_DIFFERENCE), is_known, "`check`, `conform`"))
+    rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS)]
+    rows.append((code(SAME_OUTCOMES.id), SAME_OUTCOMES.sentence, "`check`, `conform`"))
+    rows.append((code(SOME_CASES_AGREE.id), SOME_CASES_AGREE.sentence, code("conform")))
     return table(("property", "what it says", "checked by"), rows)
 
 

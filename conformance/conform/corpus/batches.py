@@ -11,39 +11,42 @@ from collections.abc import Iterable, Iterator, Sequence
 from math import ceil
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
-from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 
 CONCERNS = {
     "job": {"Job"},
-    "cronjob": {*KINDS},  # Its steps follow the minutes, so it runs alone.
     "statefulset": {"StatefulSet"},
     "daemonset": {"DaemonSet", "Node"},
     "replicaset": {"ReplicaSet", "ReplicationController"},
     "deployment": {"Deployment"},
     "endpoints": {"Service", "Endpoints", "Node"},
     "disruption": {"PodDisruptionBudget"},
-    "collector": {*KINDS},
     "quota": {"ResourceQuota"},
     "volumes": {"PersistentVolume", "PersistentVolumeClaim", "Pod"},
     "taints": {"Node", "Pod"},
     "nodes": {"Node", "Pod"},
     "namespaces": {"Namespace"},
-    "accounts": {*KINDS},  # Every case has a namespace.
     "roles": {"ClusterRole"},
     "autoscalers": {"HorizontalPodAutoscaler"},
     "scheduler": {"Node", "Pod"},
     "scheduler-volumes": {"Node", "Pod", "PersistentVolume", "PersistentVolumeClaim"},
 }
-"""The kinds whose objects make the components of a family act, or change what they do in other namespaces."""
+"""The kinds whose objects make the components of a family act, or change what they do in other namespaces.
+
+Any other family runs alone: the garbage collector acts on everything, every case has a namespace that gets a service account, and
+the steps of CronJobs follow the minutes.
+"""
 CASES_MAX = 60
 """When the components start, they get the work of all cases at the same moment. So much of it takes two or three seconds."""
-WEIGHTS = {"namespaces": 4, "autoscalers": 2}
+WEIGHTS = {"namespaces": 8, "autoscalers": 2}
 """A case of these families counts as several. The deletion of a namespace takes two requests for each resource."""
 
 
 def can_share(one: str, other: str) -> bool:
     """Whether the cases of two families may run in one control plane."""
-    return one == other or (CONCERNS[one].isdisjoint(FAMILIES[other].kinds) and CONCERNS[other].isdisjoint(FAMILIES[one].kinds))
+    if one == other or not CONCERNS.keys() >= {one, other}:
+        return one == other
+    return CONCERNS[one].isdisjoint(FAMILIES[other].kinds) and CONCERNS[other].isdisjoint(FAMILIES[one].kinds)
 
 
 def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX) -> list[list[Case]]:

@@ -68,6 +68,7 @@ class Tenant:
     recovery: float = inf
     """When its refusal ends."""
     writes: int = 0
+    """The number of writes that have changed one of its objects."""
     first_write: float = inf
     last_write: float = 0.0
     """When the user or a component has last sent a write about it."""
@@ -119,6 +120,7 @@ class Traffic:
         """Take a write that the server has made."""
         self.changes += 1
         if tenant := self._find_tenant(value["metadata"]):
+            tenant.writes += 1
             self._notes.append(partial(tenant.session.note, kind, value, time.time(), is_gone=is_gone))
 
     def deliver_notes(self) -> None:
@@ -135,7 +137,6 @@ class Traffic:
 
     def _refuses(self, tenant: Tenant, request: Request) -> bool:
         now = time.time()
-        tenant.writes += 1
         tenant.first_write = min(tenant.first_write, now)
         tenant.last_write = now
         tenant.delay_s = max(tenant.delay_s, now - max(self.calm, self.last_watch, tenant.start))

@@ -16,18 +16,19 @@ NO_LIMITS = {
         idleness.PAUSE_MAX_S idleness.PAUSE_MIN_S kubelets.HEARTBEAT_S kubelets.RETRY_S lease.RENEWAL_S load.TICK_S
         lock_step.SLICE_MAX_S lock_step.WEBHOOK_POLL_S partition.POLL_S pings.POLL_S play.HEARTBEAT_S retries.PAUSE_S
         sandbox.POLL_S sandbox.RELIST_S shutdown.EXIT_POLL_S standby.POLL_S stubs.RETRY_S survey.PERIOD_S testbed.POLL_S
-        watch.POLL_S watches.RETRY_S probe.REPETITION_PAUSE_S""",
+        watch.POLL_S watches.RETRY_S probe.REPETITION_PAUSE_S stage.SAMPLE_S""",
     "it bounds an input, an output or a resource": """
         activity.OPEN_MAX campaign.GROUPS_MAX campaign.TESTS_PER_PROCESSOR_MAX groups.DIFF_LINES_MAX groups.EVENTS_MAX
         last_error.SHOWN_MAX log.LINES_MAX masks.GAPS_MAX names.ANSWERS_MAX namespaces.HOSTNAME_MAX namespaces.MESSAGE_MAX
         oracles.VALUE_LENGTH_MAX __init__.NODES_MAX points.PREFIX_MAX process.LINE_MAX process.PROBED_MAX repository.CHARTS_MAX
         shrinking.CONTEXT_MAX shrinking.LINES_MAX steps.WAIT_MAX_S testbed.LINES_MAX health.HOSTS_MAX
-        omissions.EXPLAINED_MAX omissions.REASON_MAX""",
+        omissions.EXPLAINED_MAX omissions.REASON_MAX batches.CASES_MAX recorder.TURN_MAX_S reference_server.CALL_S""",
     "it is a value in the setup, the checks or the cleanup of a test": """
         cleanup.NAMESPACE_DELAY_S cluster.CONTAINER_AGE_S cluster.REVISIONS_SKIPPED_MAX election.SHORT_DURATION_S faults.DELAY_S
         lease.DURATION_S leases.LONG_S leases.SHORT_S moves.DRAWS_MAX options.PATIENCE_S preparation.ROUTES_S preparation.TOKEN_S
         process.DEATH_S replacement.ATTACHER_PERIOD_S rival.OFFSET_S rollout.REPLICAS_MAX rules.SKEW_S scripts.SHORT_LEASE_S
-        scripts.SKEW_S states.DAY_S appointments.MARGIN_S reconciles.DOUBLINGS_MAX reconciles.FIRST_DELAY_S""",
+        scripts.SKEW_S states.DAY_S appointments.MARGIN_S reconciles.DOUBLINGS_MAX reconciles.FIRST_DELAY_S
+        stage.CALM_FOR_S stage.MINUTE_S stage.STARTED_S""",
 }
 
 

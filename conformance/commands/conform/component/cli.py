@@ -28,7 +28,10 @@ HELP = """Test an unmodified {title} with each crash, stale cache and change of 
 
 A PLAN is a list of steps that a user might take, such as to create and then scale a Deployment. kubeproof repeats it with a
 fault at each point. Give the name of a built-in plan (see --list), or a YAML file as for `kubeproof operator`. Without PLAN,
-kubeproof runs a selection of the tests of all built-in plans.
+kubeproof runs a selection of the tests of all built-in plans, and then the corpus.
+
+The corpus has generated cases whose outcomes were recorded on the real Kubernetes. To run only that, give `corpus` as the PLAN.
+To repeat a case that has failed, give its .jsonl file.
 
 COMMAND starts your {title}, and kubeproof appends the flags of kube-{name} that the tests need. Without COMMAND, it tests the
 kube-{name} on the PATH.
@@ -37,6 +40,7 @@ kube-{name} on the PATH.
 Examples:
   kubeproof conform {name}
   kubeproof conform {name} {plan} --only '^pause' -- ./my-fork --feature-gates=MyGate=true
+  kubeproof conform {name} corpus -- ./my-fork
   kubeproof conform {name} --generate 300 --seed 1
 """
 
@@ -84,9 +88,15 @@ def make_command(name: str, example: str) -> click.Command:
         "--generate", type=click.IntRange(1, 10**8), metavar="N", help="Run N random plans, and shorten each one that fails."
     )
     @click.option("--seed", type=int, metavar="S", help="With --generate: the seed of the plans. Default: 0.")
-    @click.option("--baseline", metavar="PROGRAM", help="With --generate: fail only on what this program does not do too.")
     @click.option(
-        "--family", "families", multiple=True, metavar="NAME", help="With --generate: draw only plans of this family. Repeatable."
+        "--baseline", metavar="PROGRAM", help="With the corpus or --generate: fail only on what this program does not do too."
+    )
+    @click.option(
+        "--family",
+        "families",
+        multiple=True,
+        metavar="NAME",
+        help="With `corpus` or --generate: run only this family. Repeatable.",
     )
     @add_acceptance_options
     @add_campaign_options

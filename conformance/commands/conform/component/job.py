@@ -1,4 +1,7 @@
-"""The jobs of `kubeproof conform` for a controller manager or a scheduler: one for each plan, or one for generated plans."""
+"""The jobs of `kubeproof conform` for a controller manager or a scheduler: one for each plan, and one for the corpus.
+
+Generated plans have one job together.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,8 @@ from kubeproof.conformance.commands.job import Job, choose_subfolder
 from kubeproof.conformance.commands.operator.job import configure_campaign
 from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
-from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.components import COMPONENTS, Component
+from kubeproof.conformance.conform.corpus.selection import CORPUS, is_custom, list_families, names_cases
 from kubeproof.conformance.conform.result import KIND, check_component, demand_hazards
 from kubeproof.conformance.conform.scripts import list_scripts
 from kubeproof.conformance.operators.campaign import FAULT_FREE_RUNS, TESTS_PER_PROCESSOR_MAX
@@ -35,7 +39,7 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
     campaign = configure_campaign(options, execution)
     # The older version decides the release of the cluster, so the replay of any test needs it.
     demands = [demand for demand in list_campaign_demands(campaign) if not (options.replay and demand == UPGRADE)]
-    plans = [*options.plans]
+    plans = [name for name in options.plans if not names_cases(name)]
     if options.scripts:
         plans += list_scripts(component)
         if not (campaign.only or campaign.replay):
@@ -49,18 +53,25 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         frozenset(options.forbid),
         frozenset(options.custom_controllers),
     )
-    options.require_valid(name)
+    subject = subject._replace(is_survey=not (options.plans or options.scripts or options.generate or _selects_tests(campaign)))
+    cases = [name for name in options.plans if names_cases(name)]
+    if subject.is_survey and _can_run_corpus(subject, campaign):
+        cases.append(CORPUS)
+    options.require_valid(name, has_cases=bool(cases))
     if options.generate:
         job = _make_generating_job(subject, options.generate, options, campaign)
         return share_demands(add_acceptance([job], options.accepted, updates=options.update_accepted), demands)
-    subject = subject._replace(is_survey=not (plans or campaign.only or campaign.replay or campaign.has_pairs))
     further = component.find_further_plans() if subject.is_survey and not campaign.upgrade_from else {}
-    plans = plans or [*component.find_plans(), *further]
+    if not options.plans:
+        plans = plans or [*component.find_plans(), *further]
+    require_known("--family", options.families, list_families(component))
+    baseline = _read_baseline(options, component)
     if options.forbid:
         demands += demand_hazards(options.forbid, plans, component)
     # A plan without faults has only a few runs, which mostly wait. So several such plans run at a time.
     tests_at_a_time = campaign.jobs or TESTS_PER_PROCESSOR_MAX * available_processors()
     supervisors = Supervisors(max(1, tests_at_a_time // FAULT_FREE_RUNS))
+    fixed_ports: set[int] = set()
 
     def check_plan(plan: str, limits: Limits) -> Result:
         chosen = campaign._replace(
@@ -69,12 +80,40 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         result = check_component(plan, subject, chosen._replace(replay=NO_FAULT) if plan in further else chosen, limits)
         if isinstance(result.details, ComponentDetails) and result.details.fixed_ports:
             supervisors.size = 1  # They start only after the written plans.
+            fixed_ports.update(result.details.fixed_ports)
         return result
 
-    jobs = add_acceptance([Job(KIND, plan, check_plan) for plan in plans], options.accepted, updates=options.update_accepted)
+    def check_corpus(name: str, limits: Limits) -> Result:
+        chosen = campaign._replace(out=choose_subfolder(campaign.out, name), jobs=1 if fixed_ports else campaign.jobs)
+        prepare_campaign(campaign, KIND)
+        from kubeproof.conformance.conform.corpus.result import Selection, check_cases
+
+        return check_cases(Selection(name, (*options.families,), baseline), subject, chosen, limits)
+
+    jobs = [*(Job(KIND, plan, check_plan) for plan in plans), *(Job(KIND, name, check_corpus, is_local=True) for name in cases)]
+    jobs = add_acceptance(jobs, options.accepted, updates=options.update_accepted)
     if further and not execution.cluster:
-        jobs[-len(further) :] = execution.distribute(jobs[-len(further) :], supervisors)
+        last = slice(len(plans) - len(further), len(plans))
+        jobs[last] = execution.distribute(jobs[last], supervisors)
     return share_demands(jobs, demands)
+
+
+def _selects_tests(campaign: Options) -> bool:
+    return bool(campaign.only or campaign.replay or campaign.has_pairs)
+
+
+def _can_run_corpus(subject: ComponentUnderTest, campaign: Options) -> bool:
+    """A case needs flags that choose the controllers and their timers. It has no upgrade."""
+    if subject.has_own_flags or campaign.upgrade_from:
+        return False
+    return any(not is_custom(family, subject.custom) for family in list_families(subject.component))
+
+
+def _read_baseline(options: ComponentOptions, component: Component) -> tuple[str, ...]:
+    if options.baseline is None:
+        return ()
+    words = [options.baseline] if os.path.exists(options.baseline) else split_command(options.baseline)
+    return (*component.require_command(words or [""], has_own_flags=options.no_flags),)
 
 
 def _make_generating_job(subject: ComponentUnderTest, count: int, options: ComponentOptions, campaign: Options) -> Job:
@@ -82,11 +121,7 @@ def _make_generating_job(subject: ComponentUnderTest, count: int, options: Compo
     from kubeproof.conformance.conform.generated.campaign import Generation
     from kubeproof.conformance.conform.generated.result import SUBJECT, check_generated
 
-    baseline: list[str] = []
-    if options.baseline is not None:
-        words = [options.baseline] if os.path.exists(options.baseline) else split_command(options.baseline)
-        baseline = subject.component.require_command(words or [""], has_own_flags=options.no_flags)
-    generation = Generation(count, options.seed or 0, (*baseline,), (*options.families,))
+    generation = Generation(count, options.seed or 0, _read_baseline(options, subject.component), (*options.families,))
 
     def check(_subject: str, limits: Limits) -> Result:
         return check_generated(subject, generation, campaign._replace(progress=show_progress), limits)

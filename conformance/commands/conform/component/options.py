@@ -8,7 +8,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 
 class ComponentOptions(CampaignOptions):
-    """A controller manager or a scheduler, and its plans. Without any, all that ship are surveyed."""
+    """A controller manager or a scheduler, and its plans. Without any, all that ship are surveyed, and the corpus runs."""
 
     plans: list[str] = []
     command: str | list[str] = []
@@ -26,9 +26,17 @@ class ComponentOptions(CampaignOptions):
     kind = "conform"
     patterns = ("plans",)
 
-    def require_valid(self, component: str) -> None:
-        """Raise InvalidInput unless the plans are either given or generated."""
+    def require_valid(self, component: str, *, has_cases: bool) -> None:
+        """Raise InvalidInput unless the plans are either given or generated, and each option has something to apply to."""
         if self.generate and (self.plans or self.scripts):
             raise InvalidInput("--generate", None, "expected either plans or --generate, not both: it makes its own plans")
-        if not self.generate and (self.families or self.seed is not None or self.baseline is not None):
-            raise InvalidInput(component, None, "--seed, --baseline and --family need --generate")
+        if self.generate:
+            return
+        if self.seed is not None:
+            raise InvalidInput(component, None, "--seed needs --generate")
+        if self.baseline is not None and not has_cases:
+            raise InvalidInput(component, None, "--baseline needs --generate, or a run of the corpus")
+        if self.families and not (has_cases and self.plans):
+            raise InvalidInput(component, None, "--family needs --generate, or `corpus` in place of a plan")
+        if has_cases and (self.only or self.replay or self.no_flags):
+            raise InvalidInput(component, None, "--only, --replay and --no-flags are for plans, and not for the corpus")

@@ -43,6 +43,8 @@ class ComponentPresenter(OperatorPresenter):
         yield from ()
 
     def list_tables(self) -> Iterator[Table]:
+        if not self.details.table:
+            return
         rows = [["fault", "tests", "passed", "known hazard", "failed", "same verdict as kubeproof's reference"]]
         for row in self.details.table:
             words = name_faults([row.fault])

@@ -126,7 +126,7 @@ def test_a_rare_write_gets_its_fault_as_early_as_a_common_one():
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
-        ("--seed 1", "need --generate"),
+        ("--seed 1", "needs --generate"),
         ("--generate 1 binding", "either plans or --generate"),
         ("--generate 1 --family job", "--family"),
         ("--generate 1 --baseline ./absent", "expected an executable"),

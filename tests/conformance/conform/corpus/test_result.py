@@ -1,0 +1,193 @@
+"""How the runs of cases become a verdict. The reference, with planted differences, stands in for the recorder."""
+
+import gzip
+import json
+import shlex
+from collections import Counter
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.commands.conform.component.job import make_jobs
+from kubeproof.conformance.commands.conform.component.options import ComponentOptions
+from kubeproof.conformance.library.arguments import open_execution
+from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.corpus import files
+from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
+from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
+from tests.conformance.conform.corpus.cases import make_case, write_program
+
+result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)
+recorder = pytest.importorskip("kubeproof.conformance.conform.corpus.recorder", exc_type=ImportError)
+
+SHIPPED = files.SHIPPED
+CASES = [make_case("a", steps=2), make_case("b"), make_case("c", "deployment")]
+AGREES, LATE, LIMIT = "agrees", "late", "limit"
+
+
+def record(case, field=AGREES, release=result.RECORDED):
+    """Return the reference's run, in which a field of the workload's status is 7."""
+    observations = [*play(case, release)]
+    if field != AGREES:
+        observations[0].changes[f"{case.steps[0][0].kind}/web"]["status"][field] = 7
+    return Recording(case.name, case.family, case.steps, "zzns", [*USUAL_CLOCK[: len(case.steps)]], observations)
+
+
+@pytest.fixture(autouse=True)
+def small_corpus(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(files, "SHIPPED", tmp_path / "shipped")
+    for family in ("replicaset", "deployment"):
+        files.write_shipped(family, [record(case) for case in CASES if case.family == family], "v1.34.3")
+    for name, version in (("fork", "v1.34.3"), ("old", "v1.34.3"), ("newer", "v1.35.0")):
+        write_program(tmp_path / name, version)
+
+
+@pytest.fixture
+def conform(monkeypatch):
+    """Return a function that runs the command. Its keywords list what each run of a case does; the last item goes on."""
+
+    def run(words, *, baseline=None, as_json=True, **scripts):
+        counts = Counter()
+
+        def record_cases(cases, programs, *_, **__):
+            for case in cases:
+                script = (baseline if programs.controller_manager == ("./old",) else scripts).get(case.name, [AGREES])
+                outcome = script[min(counts[programs, case.name], len(script) - 1)]
+                counts[programs, case.name] += 1
+                if outcome == LIMIT:
+                    raise LimitReached("time limit of 1 s reached")
+                if outcome == LATE:
+                    yield recorder.Unrecorded(case, "the machine was busy")
+                else:
+                    yield record(case, outcome, programs.reference)
+
+        monkeypatch.setattr(result, "record_cases", record_cases)
+        arguments = ["--out", "out", *(["--json"] if as_json else []), *shlex.split(words)]
+        done = CliRunner().invoke(cli, ["conform", "controller-manager", *arguments], standalone_mode=False)
+        if isinstance(done.exception, InvalidInput):
+            return f"INVALID {done.exception}"
+        assert done.exception is None
+        return json.loads(done.stdout) if as_json else done.output
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("runs", "verdict", "message"),
+    [
+        ([AGREES], "holds", "in 3 cases of 2 families"),
+        (["replicas"], "violated", "case a: step 0: ReplicaSet/web status.replicas: kube-controller-manager has 7, but the"),
+        (["replicas", "replicas", AGREES], "holds", "in 3 cases"),
+        (["replicas", "readyReplicas", "availableReplicas"], "unknown", "another place in 1 case, such as a"),
+        (["replicas", LATE], "unknown", "1 case could not be run: the machine was busy"),
+        ([LATE], "unknown", "1 case could not be run"),
+        ([LATE, AGREES], "holds", "in 3 cases"),
+        ([LATE, "replicas"], "violated", "case a"),
+        (["replicas", LIMIT], "unknown", "time limit of 1 s reached"),
+    ],
+)
+def test_only_a_difference_that_recurs_fails_and_only_an_agreement_passes(conform, runs, verdict, message):
+    found = conform("corpus -- ./fork", a=runs)
+    assert found["verdict"] == verdict
+    assert message in found["message"]
+
+
+def test_cases_with_one_place_are_one_problem_whose_file_repeats_it(conform):
+    found = conform("corpus -- ./fork", a=["replicas"], b=["replicas"], c=["replicas"])
+    assert [group["faults"] for group in found["groups"]] == [["a", "b"], ["c"]]
+    words = found["groups"][0]["replay"].removeprefix("kubeproof conform controller-manager ")
+    assert conform(words)["verdict"] == "holds"
+    text = conform(words, a=["replicas"], as_json=False)
+    assert "kubectl create -f -" in text
+    assert "Step 1" not in text
+
+
+def test_a_baseline_excuses_only_its_own_differences(conform):
+    found = conform("corpus --baseline ./old -- ./fork", a=["replicas"], b=["replicas"], baseline={"a": ["replicas"]})
+    assert [group["faults"] for group in found["groups"]] == [["b"]]
+    found = conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": ["replicas"]})
+    assert (found["verdict"], found["properties"]) == ("holds", {"no_new_difference": "holds"})
+    assert conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": [LATE]})["verdict"] == "unknown"
+
+
+def test_an_accepted_difference_hides_no_other(conform, tmp_path):
+    assert conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["replicas"])["verdict"] == "violated"
+    assert "same_outcomes: replicaset ReplicaSet status.replicas" in (tmp_path / "known.toml").read_text()
+    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
+    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"], b=["readyReplicas"])["verdict"] == "violated"
+
+
+@pytest.mark.parametrize("command", ["./newer", "./fork --feature-gates=MyGate=true"])
+def test_a_release_without_answers_gets_no_alarm_unless_the_user_asks(conform, command):
+    found = conform(f"corpus -- {command}", a=["replicas"], b=[LATE])
+    assert found["verdict"] == "holds"
+    assert found["properties"] == {"some_cases_agree": "holds"}
+    assert "may be intended" in found["not_judged"]["same_outcomes"]
+    assert [difference["faults"] for difference in found["differences"]] == [["a"]]
+    assert conform(f"corpus --release 1.34 -- {command}", a=["replicas"])["verdict"] == "violated"
+
+
+def test_a_program_that_agrees_in_no_case_does_not_pass(conform):
+    assert conform("corpus --family deployment -- ./newer", c=["replicas"])["verdict"] == "unknown"
+
+
+@pytest.mark.parametrize("option", ["--family replicaset", "--custom-controller deployment-controller"])
+def test_families_can_be_omitted(conform, option):
+    found = conform(f"corpus {option} -- ./fork", c=["replicas"])
+    assert (found["verdict"], found["tests"]) == ("holds", 2)
+
+
+@pytest.mark.parametrize(
+    ("options", "runs_corpus"),
+    [
+        ({}, True),
+        ({"baseline": "./old"}, True),
+        ({"plans": ["quota"]}, False),
+        ({"plans": ["corpus", "quota"]}, True),
+        ({"only": "crash"}, False),
+        ({"replay": "no fault"}, False),
+        ({"pairs": True}, False),
+        ({"scripts": True}, False),
+        ({"no_flags": True}, False),
+        ({"upgrade_from": "./old"}, False),
+        ({"custom_controllers": ["all"]}, False),
+    ],
+)
+def test_the_corpus_runs_unless_the_user_selects_something_else(options, runs_corpus):
+    with open_execution(None, None) as execution:
+        jobs = make_jobs(ComponentOptions(command="./fork", **options), execution, "controller-manager")
+    assert ("corpus" in [job.subject for job in jobs]) is runs_corpus
+
+
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        ("corpus --family jbo", "--family"),
+        ("--family replicaset", "--family needs"),
+        ("quota --baseline ./old", "--baseline needs"),
+        ("corpus --only crash", "not for the corpus"),
+        ("corpus --no-flags", "not for the corpus"),
+        ("absent.jsonl", "absent.jsonl"),
+        ("empty.jsonl", "expected a case after the header"),
+        ("twice.jsonl", "twice.jsonl:3: name:"),
+        ("other.jsonl", "expected a case for kube-controller-manager"),
+    ],
+)
+def test_bad_input_is_invalid(conform, tmp_path, words, problem):
+    contents = {"empty": [], "twice": [CASES[1]] * 2, "other": [make_case("d", "scheduler")]}
+    for name, cases in contents.items():
+        (tmp_path / f"{name}.jsonl").write_bytes(files.encode_recordings([*map(record, cases)], "v1.34.3"))
+    text = conform(f"{words} -- ./fork", as_json=False)
+    assert "INVALID" in text
+    assert problem in text
+
+
+def test_the_shipped_answers_are_those_of_the_release_that_is_claimed():
+    versions = set()
+    for path in SHIPPED.glob("*.jsonl.gz"):
+        with gzip.open(path) as file:
+            versions.add(json.loads(next(file))["kubernetes"].rpartition(".")[0])
+    assert versions == {f"v{result.RECORDED}"}

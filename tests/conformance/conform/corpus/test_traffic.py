@@ -1,0 +1,61 @@
+"""A refusal hits only the writes that its case names, and Events and writes reach only the session of their case."""
+
+import time
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Refuse
+from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.requests import create
+from tests.conformance.conform.corpus.cases import make_case
+
+module = pytest.importorskip("kubeproof.conformance.conform.corpus.traffic", exc_type=ImportError)
+
+
+@pytest.fixture
+def traffic():
+    traffic = module.Traffic()
+    traffic.admit([make_case("one", "taints"), make_case("other", "taints")], None)
+    for tenant in traffic.tenants.values():
+        tenant.session.begin(time.time())
+    return traffic
+
+
+def respond(traffic, method, path):
+    response = traffic.intercept(Request(method, path), None)
+    return response and response.code
+
+
+@pytest.mark.parametrize(
+    ("what", "method", "path", "code"),
+    [
+        ("CREATE.pods", "POST", "/api/v1/namespaces/z000/pods", 403),
+        ("CREATE.pods", "POST", "/api/v1/namespaces/z001/pods", None),
+        ("CREATE.pods", "GET", "/api/v1/namespaces/z000/pods", None),
+        ("CREATE.pods", "POST", "/api/v1/namespaces/z000/pods/a/binding", None),
+        ("CREATE.pods", "GET", "/apis/apps/v1", None),
+        ("UPDATE.nodes.status", "PATCH", "/api/v1/nodes/z000-n1/status", 403),
+        ("UPDATE.nodes.status", "PATCH", "/api/v1/nodes/z001-n1/status", None),
+        ("UPDATE.namespaces.finalize", "PUT", "/api/v1/namespaces/z000/finalize", 403),
+    ],
+)
+def test_a_refusal_is_about_one_sort_of_write_of_one_case(traffic, what, method, path, code):
+    tenant = traffic.tenants["z000"]
+    tenant.session.perform(Refuse(what))
+    assert respond(traffic, method, path) == code
+    tenant.recovery = time.time() - 1
+    assert respond(traffic, method, path) is None
+
+
+def test_an_event_reaches_its_case_and_not_the_server(traffic):
+    event = {"type": "Warning", "reason": "FailedScheduling", "regarding": {"kind": "Pod", "namespace": "z001", "name": "a"}}
+    assert traffic.intercept(create("/apis/events.k8s.io/v1/namespaces/z001/events", event), None).code == 201
+    traffic.deliver_notes()
+    assert [tenant.session.observe().events for tenant in traffic.tenants.values()] == [[], ["Pod Warning FailedScheduling"]]
+
+
+def test_a_component_that_spins_is_stopped_for_that_case_only(traffic):
+    for _ in range(WRITES_MAX + 1):
+        traffic.note("Node", {"metadata": {"name": "z000-n1", "uid": "1"}}, is_gone=False)
+    assert [respond(traffic, "PUT", f"/api/v1/nodes/{namespace}-n1") for namespace in traffic.tenants] == [403, None]
