@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 
-from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import Event
 from kubeproof.impl.client.events import EventRecorder, Notice
 from kubeproof.impl.client.informer import Informer
@@ -26,6 +26,9 @@ WATCHED = {
 PODS = "/api/v1/pods?fieldSelector=status.phase!=Succeeded,status.phase!=Failed"
 SILENT_ATTEMPTS_MAX = 100
 """A scheduler spins if it makes so many attempts for each of its pods in a row, and none of them leads to a request."""
+FAILED_EVICTIONS_MAX = 5
+"""The release repeats a failed preemption without a pause, as fast as its requests are answered. Here, requests may take no time.
+So after this many errors in one turn, further ones are received in the next turn, and other pods are scheduled meanwhile."""
 
 
 class SchedulerProcess:
@@ -47,6 +50,7 @@ class SchedulerProcess:
         paths = {name: f"{group}/{name}" for group, names in WATCHED.items() for name in names} | {"pods": PODS}
         self._informers = {resource: Informer(path, sender(handle, self.user_agent), notify) for resource, path in paths.items()}
         self._calls: deque[Call] = deque()
+        self._delayed: list[tuple[int, Response]] = []
 
     def update(self, now: float) -> bool:
         """Take the events of all watches. Returns whether there were any."""
@@ -67,8 +71,11 @@ class SchedulerProcess:
         if not all(each.has_begun for each in self._informers.values()):
             return
         self._reports += self._events.finish(now)
+        while self._delayed:
+            self._calls += self.scheduler.receive(*self._delayed.pop(0), now)
         calls: list[Call] | None = self.scheduler.tick(now)
         silent = 0
+        failed_evictions = 0
         while calls is not None:
             self._calls += calls
             silent = 0 if self._calls else silent + 1
@@ -79,6 +86,11 @@ class SchedulerProcess:
                 response = yield named(request, self.user_agent)
                 if self._is_concurrent:
                     self.update(now)
+                if response and response.code >= 400 and self.scheduler.is_evicting(number):
+                    failed_evictions += 1
+                    if failed_evictions > FAILED_EVICTIONS_MAX:
+                        self._delayed.append((number, response))
+                        continue
                 self._calls += self.scheduler.receive(number, response, now)
             while self._reports:
                 yield named(self._reports.popleft(), self.user_agent)

@@ -149,7 +149,9 @@ class Scheduler:
         queued = self._queue.pop()
         if queued is None:
             return None
-        if not (queued.pod.is_terminating or (self._cache.is_assumed(queued.pod) and not self._bugs.assumed_pods_queued)):
+        if queued.pod.is_terminating:
+            self._nominator.nominate(queued.pod, "")  # It reserves capacity only while it is queued (nominatedPodToInfo).
+        elif not self._cache.is_assumed(queued.pod) or self._bugs.assumed_pods_queued:
             profile = self._profiles[queued.pod.scheduler_name]
             decision = schedule(profile, queued.pod, self.snapshot(profile), choose, self._start)
             self._start = decision.next_start
@@ -218,6 +220,11 @@ class Scheduler:
         """Return how many pods it has observed, with or without a node."""
         return len(self._pods)
 
+    def is_evicting(self, number: int) -> bool:
+        """Return whether a call belongs to a preemption."""
+        task = self._tasks[number]
+        return isinstance(task, Writing) and isinstance(task.work, Eviction)
+
     def _known(self, resource: str) -> Iterable[ObjectInfo]:
         if resource == "pods":
             return tuple(self._pods.values())
@@ -249,19 +256,32 @@ class Scheduler:
         if pod.node_name:
             self._queue.delete(pod)
             self._nominator.nominate(pod, "")
-            self._end_binding(pod)
+            if not self._awaits_volumes(pod):  # Such a binding goes on, and fails, although another actor has bound the pod.
+                self._end_binding(pod)
             self._cache.put_pod(pod)
             self._changed(Change("pods", old if old and old.node_name else None, pod), now)
+            if old and self._is_binding_taken_for_deletion(old):
+                self._changed(Change("pods", old, None), now, priority_max=old.priority)
         elif pod.scheduler_name in self._profiles:
             self._put_waiting(old, pod, now)
+
+    def _is_binding_taken_for_deletion(self, old: PodInfo) -> bool:
+        """Return whether the binding of a pod that was in this state retries those that its nomination has kept out."""
+        if old.node_name or not old.nominated_node or old.scheduler_name not in self._profiles:
+            return False
+        return not self._profiles[old.scheduler_name].release.has(Behaviour.BOUND_NOMINEES_REQUEUE_NOTHING)
 
     def _put_waiting(self, old: PodInfo | None, pod: PodInfo, now: float) -> None:
         """Queue a pod without a node, unless it is about to be bound."""
         if self._cache.is_assumed(pod) and not self._bugs.assumed_pods_queued:
-            if pod.is_terminating:  # the API server does not bind it any more
-                self._release(pod, now)
+            # The API server does not bind a terminating pod, but its binding goes on until it fails (handleAssumedPodDeletion).
+            if pod.is_terminating and self._profiles[pod.scheduler_name].release.has(
+                Behaviour.TERMINATING_ASSUMED_PODS_FORGOTTEN
+            ):
+                self._forget(pod, now)
         elif old is None:
-            self._nominator.nominate(pod, pod.nominated_node)
+            if pod.nominated_node and not self._gate(pod):  # A gated pod is nominated only by its next update (moveToActiveQ).
+                self._nominator.nominate(pod, pod.nominated_node)
             self._queue.add(pod, now)
         elif old != pod:
             self._nominator.update(old, pod)
@@ -273,6 +293,8 @@ class Scheduler:
         """Remove a pod, wherever it is. It may have got a node since its last state was observed."""
         self._queue.delete(pod)
         self._nominator.nominate(pod, "")
+        if pod.node_name or pod.is_terminating:  # It is no longer assumed, but its binding may still wait.
+            self._end_binding(pod)
         if pod.node_name:
             self._cache.remove_pod(pod)
             self._changed(Change("pods", pod, None), now)
@@ -352,13 +374,9 @@ class Scheduler:
             nomination = made.chosen.node
         self._put_back(queued, Failure("Unschedulable", decision.message, decision.rejected_by, nomination), (), now)
         if made.chosen:
-            victims = tuple([victim for victim in made.chosen.victims if not victim.is_terminating])
-            for victim in victims:
-                notice = Notice(_reference(victim), "Preempted", "Preempting", related=_reference(queued.pod))
-                self._notify(notice, f"Preempted by pod {queued.pod.uid} on node {made.chosen.node}", now)
-            cleared = made.cleared if victims else ()
             release = self._profiles[queued.pod.scheduler_name].release
-            self._write(Eviction(queued.pod, made.chosen.node, victims, cleared, self._preempts_with_uid, release), now)
+            victims = made.chosen.list_evicted(release)
+            self._write(Eviction(queued.pod, made.chosen.node, victims, made.cleared, self._preempts_with_uid, release), now)
 
     def _put_back(self, queued: QueuedPod, failure: Failure, changes: Iterable[Change], now: float) -> None:
         """Put a pod back into the queue, unless it was deleted or bound meanwhile, and report why it has no node.
@@ -367,6 +385,7 @@ class Scheduler:
         """
         pod = self._pods.get(queued.pod.key)
         if pod and pod.uid == queued.pod.uid and not pod.node_name:
+            self._queue.delete(pod)  # An update has queued it again if it was forgotten during its binding.
             self._queue.put_back(queued._replace(pod=pod), failure.rejected_by, changes, now)
             self._nominator.nominate(pod, pod.nominated_node if failure.nomination is None else failure.nomination)
         else:
@@ -378,8 +397,16 @@ class Scheduler:
     def _release(self, pod: PodInfo, now: float) -> None:
         """Forget that a pod is going to be on a node."""
         self._end_binding(pod)
+        self._forget(pod, now)
+
+    def _forget(self, pod: PodInfo, now: float) -> None:
+        """Give the capacity of an assumed pod to others."""
         if assumed := self._cache.forget(pod):
             self._changed(Change("pods", assumed, None), now)
+
+    def _awaits_volumes(self, pod: PodInfo) -> bool:
+        bindings = [task for task in self._tasks.values() if isinstance(task, Binding)]
+        return any(binding.point is Point.PRE_BOUND and binding.pod.uid == pod.uid for binding in bindings)
 
     def _end_binding(self, pod: PodInfo) -> None:
         """End the binding of a pod now, or with the response that it waits for. It may have a node, this or another."""
@@ -425,14 +452,27 @@ class Scheduler:
         self._send_next(self._free_number(), Writing(work), now)
 
     def _written(self, number: int, writing: Writing, code: int, now: float) -> None:
-        """Continue after a response. After an error nothing more is sent, and a preempting pod is scheduled again."""
+        """Continue after a response. A report has only one request."""
         del self._tasks[number]
-        if code < 300 or code in GONE:
-            self._send_next(number, Writing(writing.work, writing.answered + 1), now)
-        elif writing.is_retried(code, now):
+        if writing.is_retried(code, now):
             self._send_next(number, writing._replace(failures=writing.failures + 1), now)
         elif isinstance(writing.work, Eviction):
-            self._queue.activate(writing.work.pod)
+            self._continue_eviction(number, writing.work, writing.answered, code, now)
+
+    def _continue_eviction(self, number: int, eviction: Eviction, answered: int, code: int, now: float) -> None:
+        """After an error for a victim, nothing more is sent, and the preempting pod is scheduled again without a pause."""
+        request = Writing(eviction, answered).request(now)
+        assert request is not None
+        victim = eviction.find_victim(request)
+        if victim and code >= 300 and code not in GONE:
+            self._queue.activate(eviction.pod)
+            return
+        if victim and request.method == "PATCH" and code in GONE:
+            answered += 1  # A victim that was deleted before it could be marked is not deleted again (PreemptPod).
+        if victim and request.method == "DELETE" and code < 300:
+            notice = Notice(_reference(victim), "Preempted", "Preempting", related=_reference(eviction.pod))
+            self._notify(notice, f"Preempted by pod {eviction.pod.uid} on node {eviction.node}", now)
+        self._send_next(number, Writing(eviction, answered + 1), now)
 
     def _send_next(self, number: int, writing: Writing, now: float) -> None:
         request = writing.request(now)

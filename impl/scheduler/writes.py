@@ -1,6 +1,6 @@
 """What the scheduler writes besides bindings: the status of pods that wait, and the eviction of others.
 
-Each is a value that yields requests one after the other. It resumes after each response, and ends after an error.
+Each is a value that yields requests one after the other. It resumes after each response.
 All name their pod without its uid (kubernetes, pkg/scheduler/util/utils.go, PatchPodStatus and DeletePod).
 """
 
@@ -73,6 +73,11 @@ class Eviction(NamedTuple):
                 yield patch(f"{path}/status", victim.uid, change) if self.has_uids else patch_by_name(f"{path}/status", change)
             yield delete(path, victim.uid) if self.has_uids else delete_by_name(path)
 
+    def find_victim(self, request: Request) -> PodInfo | None:
+        """Return the victim that one of the requests marks or deletes, or None if it clears a nomination."""
+        paths = {PODS.path(*victim.key) + subresource: victim for victim in self.victims for subresource in ("", "/status")}
+        return paths.get(request.path)
+
 
 class Writing(NamedTuple):
     """A report or an eviction, and the number of its requests that were answered."""
@@ -93,13 +98,14 @@ class Writing(NamedTuple):
 
 
 def _find_condition(pod: PodInfo, type_: str) -> dict[str, Any]:
-    conditions: dict[str, dict[str, Any]] = {each["type"]: each for each in pod.status.get("conditions") or ()}
-    return conditions.get(type_, {})
+    return next((each for each in pod.status.get("conditions") or () if each["type"] == type_), {})
 
 
 def _with_condition(release: Release, pod: PodInfo, condition: dict[str, Any], now: float) -> dict[str, Any]:
     """The change that gives a pod a condition, or {} if it has it."""
     old = _find_condition(pod, condition["type"])
+    if old.get("lastProbeTime"):  # The whole condition is replaced (UpdatePodCondition).
+        condition = condition | {"lastProbeTime": None}
     if all(old.get(field) == value for field, value in condition.items()):
         return {}
     if old.get("status") != condition["status"]:

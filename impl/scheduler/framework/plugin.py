@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler.framework.infos import NodeInfo, ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.framework.settings import Setting
 from kubeproof.impl.scheduler.framework.snapshot import Snapshot
@@ -55,12 +56,18 @@ class Candidate(NamedTuple):
     violations: int = 0
     """The number of victims whose disruption budgets do not allow it."""
 
+    def list_evicted(self, release: Release) -> tuple[PodInfo, ...]:
+        """Return the victims that a release marks and deletes."""
+        if release.has(Behaviour.TERMINATING_VICTIMS_SKIPPED):
+            return tuple([victim for victim in self.victims if not victim.is_terminating])
+        return self.victims
+
 
 class PostFilterResult(NamedTuple):
     """The outcome of trying to make room.
 
-    If a candidate was chosen, the pod is to be nominated for its node, the victims that are not terminating yet are to be
-    deleted, and `cleared` pods lose their nomination. Else `loses_nomination` says whether the pod itself is to lose its own.
+    If a candidate was chosen, the pod is to be nominated for its node, its victims are to be deleted, and `cleared` pods lose
+    their nomination. Else `loses_nomination` says whether the pod itself is to lose its own.
     """
 
     chosen: Candidate | None = None

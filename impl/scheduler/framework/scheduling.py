@@ -96,6 +96,8 @@ def schedule(
     if len(feasible) == 1:
         return found._replace(node=feasible[0].name, totals=(0,))
     scores = score(state, feasible)
+    if isinstance(scores, Status):
+        return found._replace(rejection=scores)
     found = found._replace(scores=scores, totals=list(map(sum, zip(*scores.values(), strict=True))) or [0] * len(feasible))
     return found._replace(node=choose(found.best))
 
@@ -161,9 +163,15 @@ def remove_pod(state: CycleState, other: PodInfo, node: NodeInfo) -> None:
             plugin.remove_pod(state, other, node)
 
 
-def score(state: CycleState, nodes: Sequence[NodeInfo]) -> dict[str, Sequence[int]]:
-    """The scores of the nodes by each plugin, times its weight. Plugins that have nothing to score are missing."""
-    skipped = {plugin.name for plugin in state.profile.pre_score if plugin.pre_score(state, nodes) == SKIP}
+def score(state: CycleState, nodes: Sequence[NodeInfo]) -> dict[str, Sequence[int]] | Status:
+    """The scores of the nodes by each plugin, times its weight, or an error. Plugins that have nothing to score are missing."""
+    skipped = set()
+    for plugin in state.profile.pre_score:
+        status = plugin.pre_score(state, nodes)
+        if status == SKIP:
+            skipped.add(plugin.name)
+        elif status is not None:
+            return Status(Code.ERROR, (f'running PreScore plugin "{plugin.name}": {", ".join(status.reasons)}',), plugin.name)
     names = [node.name for node in nodes]
     scores: dict[str, Sequence[int]] = {}
     for plugin in state.profile.score:

@@ -47,8 +47,8 @@ def storage_class(snapshot: Snapshot, claim: ObjectInfo) -> ObjectInfo | None:
 
 
 def class_name(info: ObjectInfo) -> str:
-    """The name of the class of a claim or volume; "" if it has none."""
-    return str(info.annotations.get(CLASS_ANNOTATION) or info.spec.get("storageClassName") or "")
+    """The name of the class of a claim or volume; "" if it has none. The annotation has precedence, even if it is empty."""
+    return str(info.annotations.get(CLASS_ANNOTATION, info.spec.get("storageClassName") or ""))
 
 
 def is_bound(claim: ObjectInfo) -> bool:

@@ -71,7 +71,7 @@ class DefaultPreemption(Plugin):
         chosen = state.choose(best)
         nominated = state.snapshot.nominated.get(chosen.node, ())
         lesser = [pod for pod in nominated if pod.priority < state.pod.priority and pod.key != state.pod.key]
-        has_work = not all(victim.is_terminating for victim in chosen.victims)
+        has_work = bool(chosen.list_evicted(state.profile.release))
         names = tuple([each.node for each in best])
         return PostFilterResult(chosen, tuple(lesser) if has_work else (), candidates=tuple(candidates), best=names)
 

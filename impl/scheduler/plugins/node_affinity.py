@@ -10,6 +10,7 @@ from kubeproof.impl.apiserver.schema import NotDecodable, decode
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
+    Code,
     CycleState,
     NodeInfo,
     ObjectInfo,
@@ -21,7 +22,7 @@ from kubeproof.impl.scheduler.framework import (
 )
 from kubeproof.impl.scheduler.framework.infos import Object
 from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration
-from kubeproof.impl.scheduler.plugins.node_selectors import Term, node_affinity, required_nodes, terms_of
+from kubeproof.impl.scheduler.plugins.node_selectors import Term, node_affinity, required_nodes, terms_of, why_invalid
 from kubeproof.impl.scheduler.plugins.normalization import share_of_highest
 
 REJECTION = unresolvable("node(s) didn't match Pod's node affinity/selector")
@@ -77,6 +78,9 @@ class NodeAffinity(Plugin):
 
     def pre_score(self, state: CycleState, nodes: Sequence[NodeInfo]) -> Status | None:
         affinity = node_affinity(state.pod)
+        for number, preferred in enumerate(affinity.get(PREFERRED) or ()):
+            if problem := why_invalid(preferred["preference"]):
+                return Status(Code.ERROR, (f"[{number}].{problem}",))
         state.data[self.name] = self._added_preferences + _preferences(affinity)
         return None if self._added_preferences or affinity.get(PREFERRED) else SKIP
 

@@ -27,6 +27,7 @@ from kubeproof.impl.scheduler.plugins.requests import (
     scored_container_requests,
     scored_requests,
     scored_used,
+    specified_requests,
     used,
 )
 from kubeproof.impl.scheduler.plugins.scoring_strategies import DEFAULT_STRATEGY, ScoringStrategy, strategy_of
@@ -105,7 +106,7 @@ class NodeResourcesFit(Plugin):
 
 def _wanted(pod: PodInfo) -> Requested:
     """The requests that are not 0, and a place for the pod itself."""
-    return (("pods", 1), *[(name, amount) for name, amount in requests(pod).items() if amount])
+    return (("pods", 1), *[(name, amount) for name, amount in specified_requests(pod).items() if amount])
 
 
 @per_node

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.names import is_value
 from kubeproof.impl.apiserver.selectors import Requirement, Selector
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, remembered
 from kubeproof.impl.scheduler.framework.infos import Object
@@ -35,8 +36,20 @@ class NodeSelector(NamedTuple):
 
 
 def terms_of(values: Iterable[Object]) -> tuple[Term, ...]:
-    """The terms that can select something: empty ones select nothing."""
-    return tuple([term_of(each) for each in values if each.get("matchExpressions") or each.get("matchFields")])
+    """The terms that can select something: empty and invalid ones select nothing."""
+    terms = [each for each in values if each.get("matchExpressions") or each.get("matchFields")]
+    return tuple([term_of(each) for each in terms if not why_invalid(each)])
+
+
+def why_invalid(term: Object) -> str | None:
+    """The reason why the scheduler cannot parse a term, although the API server may accept it (labels.NewRequirement)."""
+    for number, expression in enumerate(term.get("matchExpressions") or ()):
+        for value in expression.get("values") or ():
+            if not is_value(value):
+                return f'matchExpressions[{number}].values: expected the value of a label, got "{value}"'
+            if expression["operator"] in ("Gt", "Lt") and not (value.isdecimal() and int(value) < 2**63):
+                return f'matchExpressions[{number}].values: expected an integer of 64 bits, got "{value}"'
+    return None
 
 
 def term_of(value: Object) -> Term:

@@ -23,6 +23,13 @@ def requests(pod: PodInfo) -> Amounts:
 
 
 @remembered
+def specified_requests(pod: PodInfo) -> Amounts:
+    """The amounts that a pod needs to get a node: its status does not count yet (computePodResourceRequest)."""
+    may_be_resized = any(field in pod.status for field in ("containerStatuses", "initContainerStatuses", "resources"))
+    return requests(PodInfo({**pod.object, "status": {}}) if may_be_resized else pod)
+
+
+@remembered
 def scored_requests(pod: PodInfo) -> Amounts:
     """The same for scores. If a pod has requests as a whole, defaults apply only to what it does not request anywhere."""
     known = _with_pod_level(pod, _of_containers(pod, {})) if _pod_level(pod) else {}

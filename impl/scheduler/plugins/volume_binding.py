@@ -39,7 +39,7 @@ from kubeproof.impl.scheduler.plugins.volume_matching import find, is_near, volu
 
 NOT_NEAR = "node(s) didn't match PersistentVolume's node affinity"
 NO_VOLUME = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)"
-BOUND_BY_SCHEDULER = {"pv.kubernetes.io/bound-by-controller": "yes"}
+BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller"
 WAIT = Status(Code.WAIT)
 VOLUMES = Resource("/api/v1", "persistentvolumes")
 CLAIMS = Resource("/api/v1", "persistentvolumeclaims")
@@ -153,6 +153,8 @@ def _check_binding(snapshot: Snapshot, reserved: ObjectInfo, node: NodeInfo) -> 
         return _fail(f'persistentvolume "{reserved.name}" not found')
     if found is None:
         return _fail(no_claim(reference["name"]))
+    if _lags(volume, reserved):
+        return WAIT
     if failure := _check_affinity(snapshot, volume, node):
         return failure
     if not (volume.spec.get("claimRef") or {}).get("uid"):
@@ -165,12 +167,20 @@ def _check_provisioning(snapshot: Snapshot, reserved: ObjectInfo, node: NodeInfo
     found = claim(snapshot, reserved.namespace, reserved.name)
     if found is None:
         return _fail(no_claim(reserved.name))
+    if _lags(found, reserved):
+        return WAIT
     if found.annotations.get(SELECTED_NODE) != node.name:
         return _fail(f'provisioning failed for PVC "{found.name}"')
     volume = snapshot.get("persistentvolumes", found.spec.get("volumeName") or "")
     if volume is None:
         return WAIT
     return _check_affinity(snapshot, volume, node) or (None if is_bound(found) else WAIT)
+
+
+def _lags(cached: ObjectInfo, reserved: ObjectInfo) -> bool:
+    """Whether the cache has an object as it was before it was written, since another pod has released the same reservation."""
+    version = reserved.object["metadata"].get("resourceVersion")
+    return version is not None and cached.object["metadata"].get("resourceVersion") == version and cached != reserved
 
 
 def _check_affinity(snapshot: Snapshot, volume: ObjectInfo, node: NodeInfo) -> Status | None:
@@ -231,7 +241,7 @@ def _bound_to(volume: ObjectInfo, claim: ObjectInfo) -> ObjectInfo:
     reference |= {name: metadata[name] for name in ("uid", "resourceVersion") if name in metadata}
     was_reserved = bool(volume.spec.get("claimRef"))
     changed = ObjectInfo({**volume.object, "spec": {**volume.spec, "claimRef": reference}})
-    return changed if was_reserved else _annotated(changed, BOUND_BY_SCHEDULER)
+    return changed if was_reserved or BY_CONTROLLER in volume.annotations else _annotated(changed, {BY_CONTROLLER: "yes"})
 
 
 def _annotated(info: ObjectInfo, annotations: Mapping[str, str]) -> ObjectInfo:

@@ -73,7 +73,7 @@ def _suits(volume: ObjectInfo, claim: ObjectInfo) -> bool:
     return (
         not volume.is_terminating
         and class_name(volume) == class_name(claim)
-        and (not offered.get("claimRef") or _is_reserved_for(offered["claimRef"], claim))
+        and (offered.get("claimRef") is None or _is_reserved_for(offered["claimRef"], claim))
         and _size(volume) >= _size(claim)
         and (offered.get("volumeMode") or "Filesystem") == (wanted.get("volumeMode") or "Filesystem")
         and (offered.get("volumeAttributesClassName") or "") == (wanted.get("volumeAttributesClassName") or "")

@@ -85,6 +85,25 @@ def test_errors_end_the_cycle():
     assert (decision.node, decision.rejection.code, decision.post_filter) == ("", Code.ERROR, None)
 
 
+@pytest.mark.parametrize(("operator", "value"), [("Gt", "x"), ("Gt", "-1"), ("Lt", "9" * 20), ("NotIn", "a b")])
+def test_a_term_that_cannot_be_parsed_selects_nothing_and_is_an_error_as_a_preference(operator, value):
+    term = {"matchExpressions": [{"key": "cores", "operator": operator, "values": [value]}]}
+    nodes = {"nodes": [node(name, labels={"cores": "4"}) for name in "ab"]}
+    required = decide(pod("new", affinity={"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": [term]}}}), nodes)
+    assert (required.node, required.rejected_by) == ("", {"NodeAffinity"})
+    preferences = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "preference": term}]}
+    preferred = decide(pod("new", affinity={"nodeAffinity": preferences}), nodes)
+    assert (preferred.node, preferred.rejection.code) == ("", Code.ERROR)
+
+
+def test_the_status_of_a_pod_does_not_count_before_it_has_a_node():
+    new = pod("new")
+    new["status"] = {
+        "containerStatuses": [{"name": new["spec"]["containers"][0]["name"], "resources": {"requests": {"cpu": "99"}}}]
+    }
+    assert decide(new, {"nodes": [node("a")]}).node == "a"
+
+
 def test_snapshots_share_what_is_the_same():
     affinity = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {}}]}}
     lists = {"nodes": [node("a"), node("b")], "pods": [pod("1", "a")]}

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any
 
+from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.scheduler import SchedulerProcess
 from tests.impl.apiserver.client import Client, in_default
 
@@ -47,3 +49,25 @@ def test_events_tell_where_pods_go_and_why_not() -> None:
     ]
     message = f"{UNFIT}1 No preemption victims found for incoming pod."
     assert events_about(client, "late") == [("Warning", "FailedScheduling", message, 1)]
+
+
+def test_a_forbidden_preemption_ends_the_turn_and_is_announced_when_it_succeeds() -> None:
+    client = Client()
+    client.create("default", in_default("serviceaccounts"))
+    client.create("high", "/apis/scheduling.k8s.io/v1/priorityclasses", value=1000)
+    client.create("a", NODES, status={"allocatable": {"cpu": "1", "pods": "10"}})
+    add_pod(client, "web", nodeName="a")
+    add_pod(client, "important", priorityClassName="high")
+    forbidden = {"DELETE"}
+
+    def handle(request: Request) -> Response:
+        return Response(403, {"message": "forbidden"}) if request.method in forbidden else client.server.handle(request)
+
+    process = SchedulerProcess(min, handle, lambda: None)
+    process.update(0)
+    assert len([*islice(process.sync(0), 100)]) < 100
+    assert events_about(client, "web") == []
+    forbidden.clear()
+    for _ in process.sync(1):
+        pass
+    assert [reason for _, reason, _, _ in events_about(client, "web")] == ["Preempted"]
