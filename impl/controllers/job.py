@@ -303,11 +303,10 @@ def _is_abandoned(view: View, pod: Object) -> bool:
     owner = next((each for each in pod["metadata"].get("ownerReferences") or () if each.get("controller")), None)
     if owner is None:
         return True
-    if owner["apiVersion"] != "batch/v1":
-        return False
-    job = view.get(JOBS, Key(pod["metadata"]["namespace"], owner["name"])) if owner["kind"] == "Job" else None
+    is_of_job: bool = (owner["apiVersion"], owner["kind"]) == ("batch/v1", "Job")
+    job = view.get(JOBS, Key(pod["metadata"]["namespace"], owner["name"])) if is_of_job else None
     if job is None or job["metadata"]["uid"] != owner["uid"]:
-        return bool(owner["kind"] == "Job")
+        return is_of_job
     return is_finished(job) and job["spec"].get("managedBy", NAME) == NAME
 
 

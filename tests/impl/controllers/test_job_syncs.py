@@ -225,6 +225,7 @@ FINISHED = edit(WEB, status=holds("Complete"))
         (WEB, edit(WEB, metadata={"uid": "successor"}), True),
         (make("Job", "deleted"), WEB, True),
         (make("ReplicaSet"), FINISHED, False),
+        (make("Job", apiVersion="example.com/v1"), FINISHED, False),
     ],
 )
 def test_a_pod_that_no_job_will_count_loses_its_finalizer(owner, job, is_released):

@@ -18,7 +18,7 @@ def test_only_the_cache_of_the_former_leader_explains_its_pod(monkeypatch):
 
 
 def test_a_former_leader_that_repeats_its_creation_is_rejected():
-    with plant("controllers/daemon_set.py", "in changes.missing[:BURST]]", "in changes.missing * 2]"):
+    with plant("controllers/daemon_set.py", "in missing[:BURST]]", "in [*missing] * 2]"):
         assert "create.expects_no_pod" in list_refusals()
 
 
