@@ -13,6 +13,7 @@ The exit code is 1 if the reference has differed or crashed.
 from __future__ import annotations
 
 import argparse
+import gc
 import subprocess
 import sys
 from functools import partial
@@ -27,6 +28,8 @@ MEASURED = (
 """The modules whose branches count. The text and the hash of a template are not compared."""
 STEPS = ("renew", "try", "generate", "record", "recheck")
 INVALID_INPUT = 3
+ALLOCATIONS_PER_COLLECTION = 100_000
+"""The garbage collector would otherwise go through the goals of all kept cases again and again."""
 
 
 def main() -> int:
@@ -42,6 +45,8 @@ def main() -> int:
     from tools.corpus.material import MATERIALS
     from tools.corpus.recording import record_twice
 
+    gc.freeze()
+    gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
     options = _parse_options([*MATERIALS])
     loops = [Loop(family, options.folder) for family in (MATERIALS if "all" in options.families else options.families)]
     if options.step == "recheck":

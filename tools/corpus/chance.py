@@ -39,12 +39,9 @@ def _shift_clock(shift_s: float, startup_s: float, shortening_s: float) -> list[
 
 
 USUAL = Circumstances()
-OTHERS = (
-    Circumstances(Chance(1, is_slow=True), namespace="other1"),
-    Circumstances(Chance(2), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other2"),
-)
-"""These reveal most of what depends on chance."""
-TIES = tuple(Circumstances(Chance(seed), _shift_clock(seed * 3600, 1, 0), f"other{seed}") for seed in range(3, 8))
+HOSTILE = Circumstances(Chance(1, is_slow=True), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other1")
+"""It changes everything at once, and so reveals most of what depends on chance."""
+FURTHER = tuple(Circumstances(Chance(seed), _shift_clock(seed * 3600, seed % 3, 0), f"other{seed}") for seed in range(2, 6))
 """Each further run halves the chance that a tie of two stays hidden."""
 
 

@@ -60,12 +60,13 @@ class Experiment(ReferenceRun):
         """The objects after the last step, with the creations and patches of this one."""
         self.history: list[dict[str, Object]] = []
         """The objects after each step."""
+        self.effects: list[Write] = []
+        """The writes of this step."""
         self.has_invalid_action = False
         self._branches = branches
         self._observations: list[Observation] = []
         self._goals: dict[Goal, int] = {}
         self._answers: list[Answer] = []
-        self._effects: list[Write] = []
         self._change = ""
         self._active_at = self.time
 
@@ -84,7 +85,7 @@ class Experiment(ReferenceRun):
         super().begin()
         self.steps.append([])
         self._answers = []
-        self._effects = []
+        self.effects = []
         self._branches.forget()
 
     def attempt(self, action: Action) -> bool:
@@ -126,7 +127,7 @@ class Experiment(ReferenceRun):
         own = {branch for branch in self._branches.taken if _is_of_interest(family, names[branch])}
         goals: list[Goal] = [(OUTCOME, branch) for branch in own]
         goals += [(PAIR, *pair) for pair in self._branches.pairs if pair[1] in own]
-        goals += iter_write_goals(self._effects, self._change, is_cold=step in COLD_STEPS, has_actions=bool(actions))
+        goals += iter_write_goals(self.effects, self._change, is_cold=step in COLD_STEPS, has_actions=bool(actions))
         self._goals = dict.fromkeys(goals, step) | self._goals
 
     def serve(self, request: Request) -> Response:
@@ -136,10 +137,10 @@ class Experiment(ReferenceRun):
         if len(self.writes) > count:
             what, refusal = self.writes[-1], self.session.refusal
             if self.store.store.revision != revision:
-                self._effects.append(Write(what, self.time - self._active_at, is_refused=False))
+                self.effects.append(Write(what, self.time - self._active_at, is_refused=False))
                 self._active_at = self.time
             elif refusal and refusal.what == what:
-                self._effects.append(Write(what, self.time - self._active_at, is_refused=True))
+                self.effects.append(Write(what, self.time - self._active_at, is_refused=True))
         return response
 
     def _predict(self, action: Action) -> dict[str, Object]:

@@ -38,6 +38,7 @@ class Alphabets(Struct, frozen=True, forbid_unknown_fields=True):
     """The content of values.yaml."""
 
     fixed: frozenset[str]
+    defaults: Object
     examples: dict[str, list[Any]]
     keys: dict[str, list[str]]
     entries: dict[str, list[str]]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Create, Object, Patch
+from tools.corpus.material import ALPHABETS
 
 GIVEN_METADATA = ("name", "labels", "annotations", "finalizers", "ownerReferences")
 ALLOCATED = frozenset({"clusterIPs", "nodePort", "healthCheckNodePort", "priority", "preemptionPolicy"})
@@ -14,13 +15,13 @@ ALLOCATED = frozenset({"clusterIPs", "nodePort", "healthCheckNodePort", "priorit
 def make_creation(value: Object) -> Create:
     """Return the creation of an object, which may be the normal form of a stored one."""
     metadata = {name: child for name, child in value["metadata"].items() if name in GIVEN_METADATA}
-    return Create(_omit_allocated(value) | {"metadata": metadata})
+    return Create(_omit_filled_in(value) | {"metadata": metadata})
 
 
 def make_patches(key: str, old: Object, new: Object) -> list[Action]:
     """Return a patch of the object and one of its status, as far as they differ."""
     kind, _, name = key.partition("/")
-    patch = _subtract(_omit_allocated(new), _omit_allocated(old))
+    patch = _subtract(_omit_filled_in(new), _omit_filled_in(old))
     status = patch.pop("status", None)
     actions: list[Action] = []
     if patch:
@@ -42,10 +43,11 @@ def _list_resources(pod: Object) -> list[Object]:
     return [container.get("resources") for container in pod.get("spec", {}).get("containers", ())]
 
 
-def _omit_allocated(value: Any) -> Any:
+def _omit_filled_in(value: Any) -> Any:
     if isinstance(value, list):
-        return [*map(_omit_allocated, value)]
+        return [*map(_omit_filled_in, value)]
     if not isinstance(value, dict):
         return value
     omitted = ALLOCATED if value.get("clusterIP") == "None" else ALLOCATED | {"clusterIP"}
-    return {key: _omit_allocated(child) for key, child in value.items() if key not in omitted}
+    given = {key: child for key, child in value.items() if key not in omitted and child != ALPHABETS.defaults.get(key)}
+    return {key: _omit_filled_in(child) for key, child in given.items()}

@@ -62,20 +62,20 @@ def compare_all(recordings: dict[str, list[Recording]], release: Release) -> Com
 
 
 def describe_differences(comparison: Comparison) -> Iterator[str]:
-    """Yield each differing case up to its difference. Those with one place follow one another, the shortest first."""
+    """Yield the shortest case for each place, up to its difference, and the names of the others."""
     places: defaultdict[str, list[tuple[Difference, Case]]] = defaultdict(list)
     for difference, (recording, *_) in comparison.differing:
         places[difference.place].append(
             (difference, Case(recording.name, recording.family, recording.steps[: difference.step + 1]))
         )
     for place, found in sorted(places.items()):
-        yield f"\n{place} differs in {format_count(len(found), 'case')}"
-        for difference, case in sorted(found, key=lambda pair: sum(map(len, pair[1].steps))):
-            yield f"\n  {case.name}"
-            yield from (f"    {line}" for line in describe_case(case))
-            yield f"    {difference.subject} {difference.field}"
-            yield f"      the reference: {difference.expected}"
-            yield f"      Kubernetes:    {difference.seen}"
+        found.sort(key=lambda pair: sum(map(len, pair[1].steps)))
+        difference, shortest = found[0]
+        yield f"\n{place} differs in {format_count(len(found), 'case')}: {', '.join(case.name for _, case in found)}"
+        yield from (f"  {line}" for line in describe_case(shortest))
+        yield f"  {difference.subject} {difference.field}"
+        yield f"    the reference: {difference.expected}"
+        yield f"    Kubernetes:    {difference.seen}"
 
 
 def _compare(recording: Recording, release: Release) -> Difference | None:

@@ -26,7 +26,7 @@ Check = Callable[[Case], Case | None]
 
 def reduce_case(case: Case, check: Check) -> Case:
     """Return the smallest variant that passes the check, which the case itself is taken to do."""
-    for simplify in (_omit_steps, _omit_actions, _omit_steps, _simplify_actions):
+    for simplify in (_omit_steps, _omit_actions, _simplify_actions):
         failures = 0
         while steps := next(islice(simplify(case), failures, None), None):
             if smaller := check(structs.replace(case, steps=steps)):
@@ -95,13 +95,16 @@ def _is_filled(patch: Object) -> bool:
 
 def _iter_simpler(value: Any, plain: Any) -> Iterator[Any]:
     """Yield a value with each of its differences from a plain one undone, the outer ones first."""
+    if plain == value:
+        return
+    if plain is not None and len(encode(plain)) <= len(encode(value)):
+        yield plain
     if isinstance(value, dict):
         plain = plain if isinstance(plain, dict) else {}
         for key, child in value.items():
             if key not in plain:
                 yield _omit(value, key)
-            if child != plain.get(key):
-                yield from (value | {key: simpler} for simpler in _iter_simpler(child, plain.get(key)))
+            yield from (value | {key: simpler} for simpler in _iter_simpler(child, plain.get(key)))
     elif isinstance(value, list):
         plain = plain if isinstance(plain, list) else []
         for index, item in enumerate(value):
@@ -109,8 +112,6 @@ def _iter_simpler(value: Any, plain: Any) -> Iterator[Any]:
                 yield [*value[:index], *value[index + 1 :]]
             for simpler in _iter_simpler(item, plain[index] if index < len(plain) else None):
                 yield [*value[:index], simpler, *value[index + 1 :]]
-    elif plain is not None and plain != value:
-        yield plain
 
 
 def _omit(value: Object, key: str) -> Object:

@@ -8,7 +8,7 @@ from random import Random
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from tools.corpus.branches import Branches
-from tools.corpus.chance import OTHERS, count_steady_steps, find_reversed_step
+from tools.corpus.chance import HOSTILE, count_steady_steps, find_reversed_step
 from tools.corpus.choices import Choice, Choices
 from tools.corpus.crashes import Crash
 from tools.corpus.drafts import Draft, Drafts
@@ -20,9 +20,6 @@ from tools.corpus.reads import Reads
 
 FRESH_SHARE = 0.15
 """So many candidates begin with the first objects instead of a kept case."""
-LEARNING_PERIOD = 20
-"""The reads of every so many candidates are learned, and those of each with a new outcome."""
-REVERSALS_PER_CANDIDATE = 2
 RIVALS = 8
 """A parent is chosen for the rarest of so many goals."""
 ACCEPTED_REWARD, GOAL_REWARD = 0.3, 2
@@ -61,7 +58,8 @@ class Search:
             trial = experiment.trial
             self._hits.update(goal for goal in trial.goals if goal in self._holders)
             new = trial.goals.keys() - self._known
-            if number % LEARNING_PERIOD == 0 or any(goal[0] == OUTCOME for goal in new):
+            # A new field is mostly read under a new outcome. Otherwise, ever fewer candidates are worth the second run.
+            if number.bit_count() <= 1 or any(goal[0] == OUTCOME for goal in new):
                 self._reads.learn(trial.case)
             self._reverse(trial)
             self._consider(trial, choices)
@@ -95,7 +93,7 @@ class Search:
                         choices[-1] += latest
                         break
             experiment.conclude()
-            self._writes[:] = sorted({*self._writes, *experiment.writes})
+            self._writes[:] = sorted({*self._writes, *(write.what for write in experiment.effects)})
         return choices
 
     def _reverse(self, trial: Trial) -> None:
@@ -105,16 +103,14 @@ class Search:
         """
         branches = [goal[1] for goal in trial.goals if goal[0] == OUTCOME and (REVERSAL, goal[1]) not in self._known]
         branches.sort(key=lambda branch: (self._reversals[branch] ** 2 * (1 + self._hits[OUTCOME, branch]), branch))
-        failures = 0
         for branch in branches:
-            if failures == REVERSALS_PER_CANDIDATE or self._reversals[branch] ** 2 > 4 * self._hits[OUTCOME, branch]:
+            if self._reversals[branch] ** 2 > 4 * self._hits[OUTCOME, branch]:
                 break
             self._reversals[branch] += 1
             step = find_reversed_step(trial, self._branches, branch)
             if step is None:
-                failures += 1
-            else:
-                trial.goals[REVERSAL, branch] = step
+                break
+            trial.goals[REVERSAL, branch] = step
 
     def _consider(self, trial: Trial, choices: list[list[Choice]]) -> None:
         """Keep the steps of a trial up to its last new goal, as far as they do not depend on chance."""
@@ -122,7 +118,7 @@ class Search:
         if weigh(new) < WEIGHTS[OCCASION]:
             return
         trial = trial.cut(max(trial.goals[goal] for goal in new) + 1)
-        length = count_steady_steps(trial, OTHERS)
+        length = count_steady_steps(trial, [HOSTILE])
         new = {goal for goal in new if trial.goals[goal] < length}
         if not new:
             return

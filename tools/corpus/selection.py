@@ -17,7 +17,7 @@ from msgspec import structs
 from kubeproof.conformance.systems.kubernetes.corpus.case import STEPS_MAX, Case
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from tools.corpus.branches import Branches
-from tools.corpus.chance import OTHERS, TIES, Circumstances, count_steady_steps, find_reversed_step
+from tools.corpus.chance import FURTHER, HOSTILE, Circumstances, count_steady_steps, find_changed_step, find_reversed_step
 from tools.corpus.crashes import Crash
 from tools.corpus.experiment import Trial, repeat
 from tools.corpus.goals import OUTCOME, REVERSAL, Goal, weigh
@@ -49,7 +49,7 @@ def choose(trials: Sequence[Trial], count: int) -> list[Trial]:
         elif index in checked:
             chosen.append(pool[index])
             covered.update(pool[index].goals)
-        elif length := count_steady_steps(pool[index], TIES):
+        elif length := count_steady_steps(pool[index], FURTHER[:2]):
             checked.add(index)
             pool[index] = pool[index].cut(length)
             heapq.heappush(heap, rank(index))
@@ -75,7 +75,7 @@ def reduce_trial(trial: Trial, goals: Collection[Goal], branches: Branches) -> T
     """Return a smaller trial that still has these goals, and does not depend on chance."""
     reversals = sorted(goal[1] for goal in goals if goal[0] == REVERSAL)
     needed = {(OUTCOME, goal[1]) if goal[0] == REVERSAL else goal for goal in goals}
-    accepted = [trial]
+    accepted = [trial.cut(max(trial.goals[goal] for goal in goals) + 1)]
 
     def check(case: Case) -> Case | None:
         smaller = _try(case, branches)
@@ -90,13 +90,11 @@ def reduce_trial(trial: Trial, goals: Collection[Goal], branches: Branches) -> T
                 reversals.sort(key=lambda other: other != branch)  # It will probably be the one that is lost next, too.
                 return None
             smaller.goals[REVERSAL, branch] = step
-        if not _is_steady(smaller, OTHERS[:1]):
-            return None
         accepted.append(smaller)
         return smaller.case
 
-    reduce_case(trial.case, check)
-    return next((smaller for smaller in reversed(accepted[1:]) if _is_steady(smaller, (*OTHERS[1:], *TIES))), trial)
+    reduce_case(accepted[0].case, check)
+    return next((smaller for smaller in reversed(accepted[1:]) if _is_steady(smaller, (HOSTILE, *FURTHER))), accepted[0])
 
 
 def reduce_crash(case: Case, text: str, branches: Branches) -> Case:
@@ -132,7 +130,7 @@ def _await_timer(trial: Trial, branches: Branches) -> Trial:
     """Add a step without actions if the components write in it. That shows what the last action has set going."""
     if len(trial.case.steps) < STEPS_MAX:
         longer = _try(structs.replace(trial.case, steps=[*trial.case.steps, []]), branches)
-        if longer and longer.observations[-1].changes and _is_steady(longer, (*OTHERS, *TIES)):
+        if longer and longer.observations[-1].changes and _is_steady(longer, (HOSTILE, FURTHER[0])):
             return longer._replace(goals=longer.goals | trial.goals)
     return trial
 
@@ -144,7 +142,7 @@ def _try(case: Case, branches: Branches) -> Trial | None:
 
 
 def _is_steady(trial: Trial, others: Sequence[Circumstances]) -> bool:
-    return count_steady_steps(trial, others) == len(trial.case.steps)
+    return all(find_changed_step(trial.case, trial.observations, circumstances) is None for circumstances in others)
 
 
 def _count_cost(case: Case) -> int:

@@ -25,6 +25,19 @@ fixed:
   - NodeStatus.images
   - portworxVolume
 
+# The API server fills in these values, so a copy of an object is shorter without them.
+defaults:
+  dnsPolicy: ClusterFirst
+  enableServiceLinks: true
+  imagePullPolicy: IfNotPresent
+  resources: {}
+  schedulerName: default-scheduler
+  securityContext: {}
+  sessionAffinity: None
+  terminationGracePeriodSeconds: 30
+  terminationMessagePath: /dev/termination-log
+  terminationMessagePolicy: File
+
 # Values of a field. For a list, they are its items.
 examples:
   finalizers: [example.com/hold]
