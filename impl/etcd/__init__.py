@@ -93,12 +93,13 @@ The files, in reading order:
 - applier.py, alarms.py: applying an entry; alarms and the space quota.
 - membership.py, configure.py: members and learners, and the checks before and during a change.
 - leases.py: which member may revoke and renew leases.
-- maintenance.py, backup.py, topology.py: status, hashes, defragmentation, backups; which machines fail together.
+- maintenance.py, hashes.py, backup.py, topology.py: status, defragmentation, hashes, backups; which machines fail together.
+- sole_member.py: a cluster of one member without a log, on which recorded responses are replayed.
 - bugs.py: documented bugs as switches.
 
 A member differs from etcd's in this:
 
-- Entries, snapshots and HashKV have other encodings and hashes.
+- Entries and snapshots have other encodings.
 - The v2 store, authentication, downgrades, the cluster version and corruption checks are omitted. The CORRUPT alarm can only be
   raised by hand.
 - A restarted member applies the log from the backend's index on. etcd applies it from the last snapshot of its v2 store on.

@@ -33,6 +33,10 @@ class AlarmStore:
         alarms: tuple[AlarmMember, ...] = self._backend.cluster.now.get(ALARMS, ())
         return alarms
 
+    @alarms.setter
+    def alarms(self, alarms: tuple[AlarmMember, ...]) -> None:
+        self._backend.cluster.put(ALARMS, tuple(sorted({*alarms})))
+
     def is_raised(self, alarm: AlarmType) -> bool:
         """Whether any member has raised this alarm."""
         return any(each.alarm == alarm for each in self.alarms)
@@ -43,11 +47,13 @@ class AlarmStore:
         if request.action == AlarmAction.GET:
             return tuple([each for each in self.alarms if request.alarm in (AlarmType.NONE, each.alarm)])
         if request.action == AlarmAction.ACTIVATE:
-            self._backend.cluster.put(ALARMS, tuple(sorted({*self.alarms, chosen})))
+            if request.alarm == AlarmType.NONE:  # 3.4 raises such an alarm, which restricts nothing (etcd#13084).
+                return ()
+            self.alarms = (*self.alarms, chosen)
             return (chosen,)
         if chosen not in self.alarms:
             return ()
-        self._backend.cluster.put(ALARMS, tuple([each for each in self.alarms if each != chosen]))
+        self.alarms = tuple([each for each in self.alarms if each != chosen])
         return (chosen,)
 
 

@@ -117,10 +117,10 @@ def _is_supported_for_learner(request: Request) -> bool:
 def _write(server: EtcdServer, id_: int, request: Request) -> None:
     if isinstance(request, LeaseGrantRequest) and request.id == NO_LEASE:
         request = request._replace(id=id_)
-    server.kv.check(request)  # type: ignore[arg-type]  # only the store's are left
-    if not server.applier.fits(request):
+    if not server.applier.fits(request):  # etcd's quotaKVServer wraps the server that validates.
         server.raise_no_space()
         raise ErrNoSpace
+    server.kv.check(request)  # type: ignore[arg-type]  # only the store's are left
     _propose(server, id_, request)
 
 
@@ -132,7 +132,10 @@ def _propose(server: EtcdServer, id_: int, request: Request) -> None:
 
 def _configure(server: EtcdServer, id_: int, request: MembershipRequest, now_ms: int) -> None:
     strict = server.options.strict_reconfig_check
-    change = configure.conf_change(request, id_, server.id, server.cluster, server.consensus, now_ms, strict=strict)
+    version = server.options.store.version
+    change = configure.conf_change(
+        request, id_, server.id, server.cluster, server.consensus, now_ms, strict=strict, version=version
+    )
     server.consensus.propose_conf_change(change)
 
 

@@ -28,20 +28,32 @@ from kubeproof.impl.etcd.requests import (
     MemberUpdateRequest,
 )
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType
+from kubeproof.impl.store import Version
 
 READY_PERCENT = 90
 """A learner is in sync if its log has at least this percentage of the leader's (etcd readyPercent)."""
 
 
 def conf_change(
-    request: MembershipRequest, id_: int, local: int, cluster: RaftCluster, consensus: Consensus, now_ms: int, *, strict: bool
+    request: MembershipRequest,
+    id_: int,
+    local: int,
+    cluster: RaftCluster,
+    consensus: Consensus,
+    now_ms: int,
+    *,
+    strict: bool,
+    version: Version = Version.V3_4,
 ) -> ConfChange:
-    """Return the conf change to propose, with the request's id, on the member `local`. Raises a StoreError if rejected."""
+    """Return the conf change to propose, with the request's id, on the member `local`. Raises a StoreError if rejected.
+
+    Without a version, the rules are the strictest, which `failover` applies since its input names no release of etcd.
+    """
     match request:
         case MemberAddRequest():
             member = _new_member(request, now_ms)
             if strict:
-                _check_add(member, local, cluster, consensus)
+                _check_add(member, local, cluster, consensus, version)
             learner = ConfChangeType.ConfChangeAddLearnerNode
             type_ = learner if member.is_learner else ConfChangeType.ConfChangeAddNode
             context = ConfChangeContext(member)
@@ -92,10 +104,14 @@ def _urls(urls: tuple[str, ...]) -> tuple[str, ...]:
     return tuple(sorted(urls))
 
 
-def _check_add(member: Member, local: int, cluster: RaftCluster, consensus: Consensus) -> None:
+def _check_add(member: Member, local: int, cluster: RaftCluster, consensus: Consensus, version: Version) -> None:
+    """Check an addition. The new member counts as a voter that is down, even if it is a learner."""
     if not member.is_learner:
         cluster.check_add()
-    if _connected(local, cluster, consensus) < len(cluster.voters):
+    voters = len(cluster.voters)
+    # 3.4 needs all voters, and so did the other lines before 3.5.30 and 3.6.11 (etcd#21667). A sole member may always grow.
+    needed = voters if version is Version.V3_4 or voters == 1 else (voters + 1) // 2 + 1
+    if _connected(local, cluster, consensus) < needed:
         raise ErrUnhealthy
 
 

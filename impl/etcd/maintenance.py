@@ -16,7 +16,6 @@ from kubeproof.impl.etcd.requests import (
     StatusResponse,
 )
 from kubeproof.impl.raft.types import NO_ID
-from kubeproof.impl.store import hash_kv
 from kubeproof.impl.store.requests import ResponseHeader
 
 if TYPE_CHECKING:
@@ -27,23 +26,22 @@ def maintain(
     server: EtcdServer, request: StatusRequest | HashKVRequest | DefragmentRequest
 ) -> StatusResponse | HashKVResponse | DefragmentResponse:
     """Answer from this member alone."""
-    header = ResponseHeader(server.kv.store.revision)
     match request:
         case StatusRequest():
-            return _status(server, header)
+            return _status(server)
         case HashKVRequest(revision):
-            return HashKVResponse(header, *hash_kv(server.kv.store, revision))
+            return server.applier.hashes.respond(revision)
         case DefragmentRequest():
             defragment(server)
             return DefragmentResponse()
 
 
-def _status(server: EtcdServer, header: ResponseHeader) -> StatusResponse:
+def _status(server: EtcdServer) -> StatusResponse:
     errors = [_spoken(alarm) for alarm in server.alarms.alarms]
     if server.leadership.leader == NO_ID:
         errors.append(ErrNoLeader.text)
     return StatusResponse(
-        header,
+        ResponseHeader(server.kv.store.revision),
         server.options.store.version.release,
         server.space.size,
         server.leadership.leader,

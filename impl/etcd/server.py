@@ -23,6 +23,7 @@ from kubeproof.impl.etcd.errors import (
     ErrStopped,
     ErrTimeout,
 )
+from kubeproof.impl.etcd.hashes import Hashes
 from kubeproof.impl.etcd.leases import Answer as LeaseAnswer
 from kubeproof.impl.etcd.leases import Leases, Output, Propose, ReadIndex
 from kubeproof.impl.etcd.membership import MAX_LEARNERS, RaftCluster
@@ -108,7 +109,7 @@ class EtcdServer:
         self.alarms = AlarmStore(kv.backend)
         self.space = Space(kv.backend)
         self.leases = Leases(kv, self.options.bugs)
-        self.applier = Applier(kv, self.cluster, self.alarms, self.space, self.options.quota_bytes, self.options.bugs)
+        self.applier = Applier(kv, self.cluster, self.alarms, self.space, Hashes(kv), self.options.quota_bytes, self.options.bugs)
 
     @property
     def committed_index(self) -> int:
@@ -189,7 +190,9 @@ class EtcdServer:
     def install(self, content: bytes, now_ms: int) -> None:
         """Replace the backend by that of another member. Watchers have missed the events in between."""
         hub, limit = self.kv.watches, self.options.store.batch_limit
+        remembered = self.applier.hashes.remembered
         self._use(Server.start(self.options.store, Backend(limit, decode(content))))
+        self.applier.hashes.remembered = remembered
         hub.restore_snapshot(self.kv.store)
         self.kv.watches = hub
         if self.on_applied:
@@ -242,7 +245,7 @@ class EtcdServer:
         id_, request = decode_request(entry.data)
         answered = self.waits.request(id_) is not None
         answer = self.applier.apply(entry.index, request, now_ms, answered=answered)
-        if isinstance(answer, ErrNoSpace):
+        if isinstance(answer, ErrNoSpace) and not self.alarms.is_raised(AlarmType.NOSPACE):  # etcd applyEntryNormal
             self.raise_no_space()
         if answered and isinstance(request, CompactionRequest) and request.physical and isinstance(answer, CompactionResponse):
             self._compacting.append(id_)
@@ -315,6 +318,7 @@ class EtcdServer:
             self.leases.export(),
             tuple(self._compacting),
             self.space.size,
+            self.applier.hashes.remembered,
             self.stopped,
         )
 
@@ -334,6 +338,7 @@ class EtcdServer:
         server.leases = Leases(server.kv, options.bugs, state.leases)
         server._compacting = list(state.compacting)
         server.space.size = state.size
+        server.applier.hashes.remembered = state.hashes
         server.stopped = state.stopped
         return server
 

@@ -13,6 +13,7 @@ from kubeproof.impl.raft.state import NodeState
 from kubeproof.impl.raft.storage import StorageState
 from kubeproof.impl.raft.types import Entry, Snapshot
 from kubeproof.impl.store import Committed, ServerState, StoreError
+from kubeproof.impl.store.hash_kv import HashedRecords
 
 
 class Waiting(NamedTuple):
@@ -88,6 +89,7 @@ class EtcdServerState(NamedTuple):
     leases: LeasesState
     compacting: tuple[int, ...]
     size: int
+    hashes: tuple[HashedRecords, ...]
     stopped: bool
 
 

@@ -68,7 +68,6 @@ The files, in reading order:
 
 The store differs from etcd's in this:
 
-- HashKV has another hash function, with the same guarantee.
 - A new primary does not spread leases that would expire together. Expired leases that wait for their revocation are reported at
   every `tick`, without rate limit or retry interval (lessor.go).
 - A compaction at revision 0 continues after a crash; etcd ignores its mark.

@@ -71,6 +71,24 @@ def test_what_is_refused(request_: PutRequest | TxnRequest | LeaseGrantRequest) 
     assert cluster.members[2].server.kv.store.revision == 4
 
 
+def test_the_quota_is_checked_before_the_request() -> None:
+    cluster = full()
+    assert isinstance(cluster.ask(2, PUT._replace(key=b"")), ErrNoSpace)
+
+
+def test_an_alarm_without_a_type_is_not_raised() -> None:
+    cluster = Cluster(1)
+    assert cluster.ask(1, AlarmRequest(AlarmAction.ACTIVATE, 1)) == AlarmResponse(ResponseHeader(1), ())
+    assert cluster.members[1].server.alarms.alarms == ()
+
+
+def test_a_refusal_by_an_alarm_raises_no_further_one() -> None:
+    cluster = Cluster(3)
+    cluster.ask(1, AlarmRequest(AlarmAction.ACTIVATE, *ALARM))
+    assert isinstance(cluster.ask(2, PUT), ErrNoSpace)
+    assert cluster.members[2].server.alarms.alarms == (ALARM,)
+
+
 def test_reads_and_deletions_go_on() -> None:
     cluster = full()
     assert isinstance(cluster.ask(2, RangeRequest(b"a")), RangeResponse)

@@ -35,6 +35,7 @@ from kubeproof.impl.etcd.requests import (
 from kubeproof.impl.etcd.server import ServerOptions
 from kubeproof.impl.etcd.state import Disk
 from kubeproof.impl.raft.types import ConfState, Message, MessageType
+from kubeproof.impl.store import Options, Version
 from kubeproof.impl.store.requests import PutRequest, PutResponse, RangeRequest, RangeResponse, ResponseHeader
 from tests.impl.etcd.cluster import Cluster, options
 
@@ -175,10 +176,15 @@ def test_a_quorum_of_members_must_have_started() -> None:
 
 
 @pytest.mark.parametrize("request_", [VOTER, LEARNER])
-def test_all_voters_must_be_connected_for_a_new_member(request_: MemberAddRequest) -> None:
-    cluster = Cluster(3)
+@pytest.mark.parametrize(
+    ("version", "voters", "is_added"),
+    [(Version.V3_6, 3, False), (Version.V3_6, 4, True), (Version.V3_5, 4, True), (Version.V3_4, 4, False)],
+)
+def test_an_addition_while_a_voter_is_down(request_: MemberAddRequest, version: Version, voters: int, is_added: bool) -> None:
+    """The real 3.4.23, 3.5.37 and 3.6.18 respond so to the addition of a learner (etcd#21667)."""
+    cluster = Cluster(voters, options(ServerOptions(Options(version))))
     cluster.crash(3)
-    assert isinstance(cluster.ask(1, request_), ErrUnhealthy)
+    assert isinstance(cluster.ask(1, request_), MemberAddResponse if is_added else ErrUnhealthy)
 
 
 def test_who_is_connected_may_not_go_if_the_quorum_needs_it() -> None:

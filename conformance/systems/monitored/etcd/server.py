@@ -392,7 +392,8 @@ class Server:
         started = {member.id for member in state.members if member.name} & voters
         if isinstance(request, MemberAddRequest):
             is_repair = len(voters) == len(started) == 1
-            return voters.isdisjoint(self._down) and (request.is_learner or is_repair or 2 * len(started) > len(voters) + 1)
+            is_connected = len(voters) == 1 or 2 * len(voters - self._down) > len(voters) + 1  # etcd#21667
+            return is_connected and (request.is_learner or is_repair or 2 * len(started) > len(voters) + 1)
         if isinstance(request, MemberPromoteRequest):
             is_in_sync = 10 * self.match().get(request.id, 0) >= 9 * self._history.last
             return is_in_sync and 2 * (len(started) + 1) > len(voters) + 1
