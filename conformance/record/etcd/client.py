@@ -24,7 +24,7 @@ import msgspec
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_watch_request
+from kubeproof.conformance.systems.store.answers.convert import convert_any_request, convert_watch_request
 from kubeproof.conformance.systems.store.answers.writing import serialize_message
 from kubeproof.impl.etcd import requests as etcd
 from kubeproof.impl.etcd.protobuf import decode, encode, encode_alternative
@@ -126,6 +126,7 @@ METHODS: dict[type[Any], tuple[str, Any]] = {
     etcd.AlarmRequest: ("Maintenance/Alarm", etcd.AlarmResponse),
     etcd.StatusRequest: ("Maintenance/Status", _StatusResponse),
     etcd.DefragmentRequest: ("Maintenance/Defragment", etcd.DefragmentResponse),
+    etcd.HashKVRequest: ("Maintenance/HashKV", etcd.HashKVResponse),
     HashRequest: ("Maintenance/Hash", _HashResponse),
     etcd.MoveLeaderRequest: ("Maintenance/MoveLeader", etcd.MoveLeaderResponse),
     User: ("Auth/Authenticate", _AuthenticateResponse),
@@ -134,7 +135,7 @@ METHODS: dict[type[Any], tuple[str, Any]] = {
 _STEPS = {"create_request": recorded.Create, "cancel_request": recorded.Cancel, "progress_request": recorded.Progress}
 
 # msgspec analyses a type at its first use, and crashes if another thread uses it meanwhile. So that is done before any starts.
-for _type in (recorded.Exchange, *_STEPS.values()):
+for _type in (recorded.Exchange, recorded.AnyExchange, *_STEPS.values()):
     msgspec.json.Decoder(_type)
 
 
@@ -206,7 +207,7 @@ class Client:
         """Send a request in JSON form, and return the exchange as it is recorded: `op`, `req`, and `resp` or `err`."""
         line: JSON = {"op": op, "req": req}
         try:
-            line["resp"] = serialize_message(self.call(convert_request(msgspec.convert(line, recorded.Exchange))))
+            line["resp"] = serialize_message(self.call(convert_any_request(msgspec.convert(line, recorded.AnyExchange))))
         except Failed as failure:
             # The recorded format has one code for all requests without a response.
             code = UNAVAILABLE if failure.code == DEADLINE_EXCEEDED else failure.code

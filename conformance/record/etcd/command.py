@@ -15,11 +15,12 @@ from typing import BinaryIO, NamedTuple
 from warnings import warn
 
 from kubeproof.conformance.record.etcd.aiming import NO_CONSENT, Consent
+from kubeproof.conformance.record.etcd.answers import record_answers
 from kubeproof.conformance.record.etcd.custom_faults import Fault
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security
 from kubeproof.conformance.record.etcd.fault_sentences import describe_aims, describe_alias, describe_snapshots
 from kubeproof.conformance.record.etcd.faults import FAULTS
-from kubeproof.conformance.record.etcd.record import Failure, Plan, record_answers, record_run
+from kubeproof.conformance.record.etcd.record import Failure, Plan, record_run
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
 from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, read_etcd_version
 from kubeproof.conformance.record.etcd.shared import record_endpoint
@@ -111,7 +112,8 @@ def _record(etcd: str, plan: Plan, format_: str, scenario: str | None, file: Bin
     if format_ == "etcd-answers":
         if plan.members > 1 or plan.clients > 1 or plan.faults:
             raise CannotBeRecorded("--format etcd-answers expects one client, one member and no faults")
-        return RecordingSummary(_summarize(f"etcd {record_answers(etcd, plan, file)}", {"invoke": plan.operations}))
+        version = record_answers(etcd, plan.operations, plan.seed, file)
+        return RecordingSummary(_summarize(f"etcd {version}", {"invoke": plan.operations}))
     run = record_run(etcd, plan, file)
     lines = [_summarize(f"etcd {run.version}", run.counts), *run.moments]
     for failure in run.failures:

@@ -3,14 +3,10 @@
 `record_run` starts the clients and watchers of load.py. Meanwhile the main thread kills, restarts and pauses members, and
 transfers leadership (faults.py). All of it goes into one trace, which `kubeproof check` verifies against etcd's guarantees.
 docs/client-histories.md describes its events.
-
-`record_answers` is the sequential variant, with one client, one member and no faults. Its responses can be compared field by
-field with those of the reference store.
 """
 
 from __future__ import annotations
 
-import json
 import signal
 import time
 from collections.abc import Mapping, Sequence
@@ -19,7 +15,6 @@ from dataclasses import asdict, dataclass
 from functools import partial
 from typing import BinaryIO, NamedTuple
 
-from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.faults import CALM_S, Injector
 from kubeproof.conformance.record.etcd.load import CLIENT_TIMEOUT_S, Load
@@ -33,10 +28,8 @@ from kubeproof.conformance.record.etcd.rare_requests import (
     watch_before_compaction,
 )
 from kubeproof.conformance.record.etcd.server import START_S, Cluster, EtcdFailed, Member, run_etcd_cluster, select_flags
-from kubeproof.conformance.record.etcd.traffic import Traffic
 from kubeproof.conformance.record.etcd.workload import make_etcd_workload
 from kubeproof.conformance.run.run import Header, RunWriter
-from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
 
 SHORT_TIMERS = {"heartbeat-interval": 50, "election-timeout": 500, "watch-progress-notify-interval": "300ms"}
 """With these flags, a member recovers sooner from a fault, and a short recording has periodic progress notifications."""
@@ -155,25 +148,3 @@ def _explain_exit(member: Member, log: Log) -> Failure:
         message = f"{member.name} has exited by itself: {reason}"
         log.write("panic", member.name, reason=reason)
     return Failure(member.name, message, is_violation, member.log.read())
-
-
-# ---- recorded responses
-
-
-def record_answers(binary: str, plan: Plan, file: BinaryIO) -> str:
-    """Record one client's requests to one member, with the responses. Return the server's version. Raises EtcdFailed."""
-    with run_etcd_cluster(binary) as cluster, cluster.members[0].connect() as client:
-        meta = {"server": cluster.version, "seed": plan.seed, "operations": plan.operations}
-        _write_line(file, {"meta": meta})
-        traffic = Traffic(plan.seed, 0)
-        for number in range(plan.operations):
-            line = client.ask(*traffic.generate_request())
-            if line.get("err", {}).get("code") == UNAVAILABLE:
-                raise EtcdFailed(f"request {number} got no response: {cluster.members[0].read_last_message()}")
-            _write_line(file, {"i": number, **line})
-            traffic.learn(line.get("resp", {}))
-    return cluster.version
-
-
-def _write_line(file: BinaryIO, line: JSON) -> None:
-    file.write(json.dumps(line, separators=(",", ":")).encode() + b"\n")

@@ -243,8 +243,10 @@ class TimedTraffic(Traffic):
 class OddTraffic(Traffic):
     """Traffic with many unusual requests: those that are rejected, and those that leave a choice to the server."""
 
-    keys = KEYS + ODD_KEYS
+    keys: tuple[str, ...] = KEYS + ODD_KEYS
     depth = 2
+    draws_unnamed_values = True
+    """Whether enums also get numbers for which etcd's schema has no name."""
 
     def __init__(self, seed: int, client: int, version: Version) -> None:
         super().__init__(seed, client)
@@ -291,9 +293,9 @@ class OddTraffic(Traffic):
             req["revision"] = self.draw_past_revision()
         if self.draw_chance(5):
             req["limit"] = self.random.choice((-1, 0, 2**63 - 1))
-        if self.draw_chance(4):
+        if self.draws_unnamed_values and self.draw_chance(4):
             req["sort_order"] = self.random.choice((-1, 3, 7))
-        if self.draw_chance(4) and self._version >= Version.V3_6:  # the others panic (etcd#13554)
+        if self.draws_unnamed_values and self.draw_chance(4) and self._version >= Version.V3_6:  # the others panic (etcd#13554)
             req["sort_target"] = self.random.choice((-1, 5, 9))
         return req
 
@@ -301,10 +303,10 @@ class OddTraffic(Traffic):
         req = super().draw_compare()
         if self.draw_chance(20):
             req["range_end"] = self.random.choice((END, self.draw_key()))
-        if self.draw_chance(5):
+        if self.draws_unnamed_values and self.draw_chance(5):
             req["result"] = self.random.choice((-1, 4))
         if self.draw_chance(5):
-            req["target"] = self.random.choice((-1, 5, "MOD"))
+            req["target"] = self.random.choice((-1, 5, "MOD")) if self.draws_unnamed_values else "MOD"
         if self.draw_chance(5):
             req.pop(self.random.choice(("result", "target", "key")), None)
         return req

@@ -17,9 +17,10 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd import moments
+from kubeproof.conformance.record.etcd.answers import record_answers
 from kubeproof.conformance.record.etcd.command import CannotBeRecorded, record
 from kubeproof.conformance.record.etcd.faults import CALM_S, FAULTS
-from kubeproof.conformance.record.etcd.record import Plan, record_answers, record_run
+from kubeproof.conformance.record.etcd.record import Plan, record_run
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic, Traffic
 from kubeproof.conformance.run.limits import Limits
@@ -37,10 +38,9 @@ KUBEPROOF = Path(sys.executable).parent / "kubeproof"
 
 @pytest.fixture(scope="module")
 def answers(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
-    assert BINARY is not None
     path = tmp_path_factory.mktemp("answers") / "answers.ndjson"
     with path.open("wb") as file:
-        record_answers(BINARY, Plan(operations=300, seed=7), file)
+        record_answers(require_fixed_etcd(), 600, 7, file)
     return path.read_text().splitlines(keepends=True)
 
 
@@ -52,14 +52,25 @@ def verdict(path: Path, lines: list[str]) -> Verdict:
 @pytest.mark.long
 @needs_etcd
 def test_recorded_answers_hold(answers: list[str], tmp_path: Path) -> None:
-    assert len(answers) == 301
+    assert len(answers) == 601
     assert verdict(tmp_path / "answers.ndjson", answers) is Verdict.HOLDS
+    for text in ("database space exceeded", "corrupt cluster", '"hash":', '"op":"Defragment"', '"request_txn"'):
+        assert any(text in line for line in answers), text
+
+
+@pytest.mark.long
+def test_each_altered_hash_is_reported_and_nothing_else(answers: list[str], tmp_path: Path) -> None:
+    path = tmp_path / "altered.ndjson"
+    path.write_text("".join(answers).replace('"hash":', '"hash":1'))
+    result = check_file(str(path), None, Limits(), all_violations=True)
+    reported = [violation.evidence[0].line for violation in result.details.violations]
+    assert reported == [number for number, line in enumerate(answers, 1) if '"hash":' in line]
 
 
 @pytest.mark.long
 @needs_etcd
 def test_an_altered_answer_is_violated(answers: list[str], tmp_path: Path) -> None:
-    place = next(place for place, line in enumerate(answers) if '"op":"Put"' in line and '"resp"' in line)
+    place = max(place for place, line in enumerate(answers) if '"op":"Put"' in line and '"resp"' in line)
     line = json.loads(answers[place])
     line["resp"]["header"]["revision"] += 1
     altered = [*answers[:place], json.dumps(line) + "\n", *answers[place + 1 :]]

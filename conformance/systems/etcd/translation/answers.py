@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.etcd.histories.watching import Response, Watc
 from kubeproof.conformance.systems.etcd.translation.compares import convert_compare
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.reading import AnswersReader, Overlaid
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.answers.recorded import AnyExchange, Exchange
 
 ALL_WATCHES = -1
 """The watch id of a response to a progress request."""
@@ -87,13 +87,13 @@ class _Client:
         self._requested: deque[recorded.WatchCreateRequest] = deque()
         self._open: set[int] = set()
 
-    def take(self, path: str, line: int, event: Exchange | recorded.Step) -> None:
+    def take(self, path: str, line: int, event: AnyExchange | recorded.Step) -> None:
         """Add a line, or an exchange of a case. Raises InvalidInput."""
         self._place = (path, line)
         try:
             if isinstance(event, recorded.Step):
                 self._add_step(event)
-            else:
+            elif not isinstance(event, recorded.Maintenance):  # The specifications have no alarms and no hashes.
                 self._add_exchange(event)
         except (CannotBeJudged, msgspec.DecodeError) as error:
             raise InvalidInput(path, line, str(error)) from error

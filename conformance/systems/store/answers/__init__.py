@@ -5,10 +5,12 @@ replays the requests on the reference, and reports the first field that differs.
 replacement of etcd in the same way.
 
 recorded.py defines the format, and reading.py reads it. convert.py and writing.py translate it to the reference's types and
-back. checker.py does the replay, with difference.py for the comparison.
+back. checker.py takes the lines, replay.py sends them to the reference, and difference.py compares. After a difference,
+journal.py takes back a refused write, and known_bugs.py names a bug that etcd has fixed.
 """
 
-from kubeproof.conformance.systems.store.answers.checker import AnswersChecker, CannotBeReplayed, OtherAnswer
+from kubeproof.conformance.systems.store.answers.checker import AnswersChecker, OtherAnswer
 from kubeproof.conformance.systems.store.answers.reading import AnswersReader
+from kubeproof.conformance.systems.store.answers.replay import CannotBeReplayed
 
 __all__ = ["AnswersChecker", "AnswersReader", "CannotBeReplayed", "OtherAnswer"]

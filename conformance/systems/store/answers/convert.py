@@ -11,10 +11,12 @@ from enum import IntEnum
 from typing import Any
 
 from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.recorded import Exchange, Step
+from kubeproof.conformance.systems.store.answers.recorded import AnyExchange, Exchange, Step
+from kubeproof.impl.etcd import requests as etcd
+from kubeproof.impl.etcd import sole_member
 from kubeproof.impl.store import requests as store
 from kubeproof.impl.store.records import Event, EventType, KeyValue
-from kubeproof.impl.store.requests import Request, RequestOp, Response, ResponseHeader, ResponseOp
+from kubeproof.impl.store.requests import Request, RequestOp, ResponseHeader, ResponseOp
 
 
 class NotBytes(ValueError):
@@ -35,8 +37,20 @@ def _convert_enum(value: str | int, names: type[IntEnum]) -> int:
 # ---- requests
 
 
-def convert_request(exchange: Exchange) -> Request:
+def convert_any_request(exchange: AnyExchange) -> sole_member.Request:
     """Return the request of a line."""
+    if isinstance(exchange, recorded.Alarm):
+        req = exchange.req
+        return etcd.AlarmRequest(etcd.AlarmAction[req.action], req.member_id, etcd.AlarmType[req.alarm])
+    if isinstance(exchange, recorded.HashKV):
+        return etcd.HashKVRequest(exchange.req.revision)
+    if isinstance(exchange, recorded.Defragment):
+        return etcd.DefragmentRequest()
+    return convert_request(exchange)
+
+
+def convert_request(exchange: Exchange) -> Request:
+    """Return the request of a line about keys or leases."""
     match exchange.req:
         case recorded.PutRequest() as put:
             return _convert_put(put)
@@ -128,7 +142,7 @@ def _convert_operation(operation: recorded.RequestOp) -> RequestOp:
 # ---- responses
 
 
-def convert_response(exchange: Exchange) -> Response | None:
+def convert_response(exchange: AnyExchange) -> sole_member.Response | None:
     """Return the response of a line, or None if it has none."""
     return None if exchange.resp is None else _RESPONSES[type(exchange)](exchange.resp)
 
@@ -181,7 +195,15 @@ def _convert_time_to_live_response(response: recorded.LeaseTimeToLiveResponse) -
     )
 
 
-_RESPONSES: dict[type[Exchange], Callable[[Any], Response]] = {
+def _convert_alarm_response(response: recorded.AlarmResponse) -> etcd.AlarmResponse:
+    alarms = [etcd.AlarmMember(alarm.member_id, etcd.AlarmType[alarm.alarm]) for alarm in response.alarms]
+    return etcd.AlarmResponse(_convert_header(response.header), tuple(sorted(alarms)))  # etcd lists them in a random order.
+
+
+_RESPONSES: dict[type[AnyExchange], Callable[[Any], sole_member.Response]] = {
+    recorded.Alarm: _convert_alarm_response,
+    recorded.HashKV: lambda it: etcd.HashKVResponse(_convert_header(it.header), it.hash, it.compact_revision, it.hash_revision),
+    recorded.Defragment: lambda _: etcd.DefragmentResponse(),
     recorded.Range: _convert_range_response,
     recorded.Put: _convert_put_response,
     recorded.DeleteRange: _convert_delete_range_response,

@@ -6,6 +6,7 @@ example `resp.kvs[2].version`, with both values.
 
 from __future__ import annotations
 
+from enum import IntEnum
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.store.answers.writing import NAMES, OPERATIONS
@@ -58,6 +59,8 @@ def format_value(value: object) -> str:
         return NOTHING
     if isinstance(value, bytes):
         return repr(value.decode("latin-1"))
+    if isinstance(value, IntEnum):
+        return value.name
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, tuple) and type(value) is not tuple:

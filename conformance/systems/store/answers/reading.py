@@ -23,7 +23,7 @@ from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.store.answers.recorded import Case, Exchange, FirstLine, Recording, Step
+from kubeproof.conformance.systems.store.answers.recorded import AnyExchange, Case, FirstLine, Recording, Step
 from kubeproof.impl.store import Version
 
 _OVERLAY = re.compile(r"(.+)\.v\d+\.overlay\.ndjson(\.gz)?")
@@ -35,14 +35,14 @@ _RELEASE_LINES = {str(version): version for version in Version}
 class Overlaid(NamedTuple):
     """An exchange that an overlay does not change, with its location in the underlying trace."""
 
-    exchange: Exchange
+    exchange: AnyExchange
     file: str
     line: int
 
 
-Event = Exchange | Overlaid | Step | Case
+Event = AnyExchange | Overlaid | Step | Case
 Block = tuple[int, Sequence[Event | None]]
-Numbered = TypeVar("Numbered", bound=Exchange | Step)
+Numbered = TypeVar("Numbered", bound=AnyExchange | Step)
 
 
 class AnswersReader:
@@ -98,10 +98,10 @@ class AnswersReader:
         for number, (line, _) in replacements.items():
             raise InvalidInput(self._path, line, f"i: expected the number of a request in {base.name}, got {number}")
 
-    def _read_overlay(self) -> dict[int | None, tuple[int, Exchange]]:
+    def _read_overlay(self) -> dict[int | None, tuple[int, AnyExchange]]:
         """Read the overlay's lines, by the number of the request."""
-        replacements: dict[int | None, tuple[int, Exchange]] = {}
-        for first, exchanges in _decode_blocks(LineDecoder[Exchange](self._path, Exchange, line=2), self._blocks):
+        replacements: dict[int | None, tuple[int, AnyExchange]] = {}
+        for first, exchanges in _decode_blocks(LineDecoder[AnyExchange](self._path, AnyExchange, line=2), self._blocks):
             for line, exchange in enumerate(exchanges, first):
                 if exchange is None:
                     continue
@@ -157,8 +157,8 @@ def _decode_blocks(decoder: LineDecoder[Numbered], blocks: Iterable[bytes]) -> I
         yield from decoder.decode(block)
 
 
-def _read_exchanges(path: str, recording: Recording, blocks: Iterable[bytes]) -> Iterator[tuple[int, list[Exchange | None]]]:
-    return _read_numbered(LineDecoder[Exchange](path, Exchange, line=2), blocks, "operations", recording.operations)
+def _read_exchanges(path: str, recording: Recording, blocks: Iterable[bytes]) -> Iterator[tuple[int, list[AnyExchange | None]]]:
+    return _read_numbered(LineDecoder[AnyExchange](path, AnyExchange, line=2), blocks, "operations", recording.operations)
 
 
 def _read_numbered(

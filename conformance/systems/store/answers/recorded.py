@@ -13,9 +13,12 @@ The store must be empty at the start of a file, and no lease may expire during i
   complete lines are checked.
 - Each further line is one request. It has `i` (its number, from 0), `op`, `req`, and either `resp` or
   `"err":{"code","name","msg"}`. `op` is Range, Put, DeleteRange, Txn, Compact, LeaseGrant, LeaseRevoke, LeaseTimeToLive,
-  LeaseLeases or LeaseKeepAlive.
+  LeaseLeases, LeaseKeepAlive, Alarm, HashKV or Defragment.
 - `"server_chose_id":true` marks a LeaseGrant that was requested with the id 0. In the response to LeaseTimeToLive, `keys` are
-  sorted, and `TTL` may have fallen by 10 s, or by 1 s for every 500 requests.
+  sorted, and `TTL` may have fallen by 10 s, or by 1 s for every 500 requests, or by the line's `elapsed_s`, the seconds since
+  the recording started.
+- With `quota_backend_bytes` in `meta`, a request that needs space has `db_size`, the size of the database before it. `member_id`
+  in `meta` is the id in the member's own alarms. Ids of members are written as signed numbers.
 - A file `NAME.vNN.overlay.ndjson` holds the responses of another version of etcd. It has its own `meta`, and only the lines
   that differ from `NAME.ndjson.gz`.
 - A line `{"case":NAME,"server":VERSION,"steps":[...],"server_died":BOOL}` is a whole recording by itself, of a newly started
@@ -59,6 +62,8 @@ class Recording(_Message):
     steps: Natural | None = None
     max_request_bytes: Natural = 1_572_864
     min_lease_ttl: Natural = 2
+    quota_backend_bytes: Natural = 2 * 1024**3
+    member_id: Integer = 0
     progress_notify_interval: str = ""
 
 
@@ -175,6 +180,23 @@ class LeaseLeasesRequest(_Message):
     pass
 
 
+AlarmType = Literal["NONE", "NOSPACE", "CORRUPT"]
+
+
+class AlarmRequest(_Message, rename={"member_id": "memberID"}):
+    action: Literal["GET", "ACTIVATE", "DEACTIVATE"] = "GET"
+    member_id: Integer = 0
+    alarm: AlarmType = "NONE"
+
+
+class HashKVRequest(_Message):
+    revision: Integer = 0
+
+
+class DefragmentRequest(_Message):
+    pass
+
+
 # ---- responses
 
 
@@ -236,6 +258,23 @@ class LeaseLeasesResponse(_Message):
     leases: tuple[LeaseStatus, ...] = ()
 
 
+class AlarmMember(_Message, rename={"member_id": "memberID"}):
+    member_id: Integer = 0
+    alarm: AlarmType = "NONE"
+
+
+class AlarmResponse(_Message):
+    header: Header | None = None
+    alarms: tuple[AlarmMember, ...] = ()
+
+
+class HashKVResponse(_Message):
+    header: Header | None = None
+    hash: Natural = 0
+    compact_revision: Integer = 0
+    hash_revision: Integer = 0
+
+
 # ---- lines
 
 
@@ -245,6 +284,8 @@ class _Exchange(Struct, gc=False, forbid_unknown_fields=True, tag_field="op", kw
     i: Natural | None = None
     err: Error | None = None
     server_chose_id: bool = False
+    db_size: Natural | None = None
+    elapsed_s: Natural = 0
 
 
 class Range(_Exchange, tag="Range"):
@@ -297,7 +338,25 @@ class LeaseLeases(_Exchange, tag="LeaseLeases"):
     resp: LeaseLeasesResponse | None = None
 
 
+class Alarm(_Exchange, tag="Alarm"):
+    req: AlarmRequest
+    resp: AlarmResponse | None = None
+
+
+class HashKV(_Exchange, tag="HashKV"):
+    req: HashKVRequest
+    resp: HashKVResponse | None = None
+
+
+class Defragment(_Exchange, tag="Defragment"):
+    req: DefragmentRequest
+    resp: HeaderResponse | None = None
+
+
 Exchange = Range | Put | DeleteRange | Txn | Compact | LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
+Maintenance = Alarm | HashKV | Defragment
+"""The exchanges that change no key and no lease. Runs, cases and recordings of watches have none."""
+AnyExchange = Exchange | Maintenance
 
 
 class Case(Struct, forbid_unknown_fields=True, kw_only=True):

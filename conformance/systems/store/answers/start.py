@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.store.answers.difference import Difference
 from kubeproof.conformance.systems.store.answers.recorded import Error
+from kubeproof.impl.etcd.sole_member import Response
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.errors import ErrCompacted, ErrLeaseExist, ErrLeaseNotFound
 from kubeproof.impl.store.requests import (
@@ -15,7 +16,6 @@ from kubeproof.impl.store.requests import (
     LeaseKeepAliveResponse,
     LeaseLeasesResponse,
     LeaseTimeToLiveResponse,
-    Response,
 )
 
 _OF_LEASES = (LeaseGrantResponse, LeaseKeepAliveResponse, LeaseLeasesResponse, LeaseTimeToLiveResponse, ErrLeaseNotFound)
@@ -62,7 +62,8 @@ def _has_extra_lease(expected: Response | StoreError, got: Response | None, err:
 
 
 def _get_revision(response: Response | None) -> int:
-    return 0 if response is None or response.header is None else response.header.revision
+    header = getattr(response, "header", None)  # The response to a defragmentation has none.
+    return 0 if header is None else int(header.revision)
 
 
 def _is_error(err: Error | None, error: type[StoreError]) -> bool:

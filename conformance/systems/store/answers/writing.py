@@ -11,7 +11,7 @@ from typing import Any
 
 from kubeproof.impl.store import requests as store
 
-NAMES = {"id": "ID", "ttl": "TTL", "granted_ttl": "grantedTTL"}
+NAMES = {"id": "ID", "ttl": "TTL", "granted_ttl": "grantedTTL", "member_id": "memberID"}
 """Fields that have another name in the file."""
 OPERATIONS = {
     store.RangeRequest: "request_range",

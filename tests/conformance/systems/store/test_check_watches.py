@@ -148,7 +148,7 @@ def test_progress_until_a_watch_is_canceled(tmp_path: Path) -> None:
         (2, lambda it: got(it, 2)[1].update(fragment=True), "got[1].fragment", "false", "true"),
         (2, lambda it: got(it, 2).pop(0), "got[0].created", "true", "false"),
         (4, lambda it: got(it, 4)[0]["events"][0]["kv"].update(version=2), "got[0].events[0].kv.version", "1", "2"),
-        (4, lambda it: got(it, 4)[1]["events"][0].update(type="DELETE"), "got[1].events[0].type", "0", "1"),
+        (4, lambda it: got(it, 4)[1]["events"][0].update(type="DELETE"), "got[1].events[0].type", "PUT", "DELETE"),
         (
             4,
             lambda it: got(it, 4)[1]["events"][0].update(prev_kv=event("c", 3)["kv"]),

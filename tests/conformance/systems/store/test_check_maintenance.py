@@ -1,0 +1,140 @@
+"""Recorded answers with alarms, hashes and a quota, and what `check --all` reports after a difference."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.store.answers import journal
+from tests.conformance.systems.store.test_check_answers import COMPACTED, head, ok
+
+QUOTA = 100_000
+OWN = {"memberID": -5, "alarm": "NOSPACE"}
+NO_SPACE = {"code": 8, "msg": "etcdserver: mvcc: database space exceeded"}
+EMPTY_KEY = {"code": 3, "msg": "etcdserver: key is not provided"}
+PUT = {"key": "a", "value": "1"}
+COST = 258
+NESTED = {"success": [{"request_txn": {"success": [{"request_put": PUT}]}}]}
+PUT_INSIDE = {"header": {}, "succeeded": True, "responses": [{"response_put": ok(2)}]}
+SERVED = ok(2, succeeded=True, responses=[{"response_txn": PUT_INSIDE}])
+UNTYPED = {"memberID": 1}
+
+
+def served(op, req, resp, **more):
+    return {"op": op, "req": req, "resp": resp, **more}
+
+
+def refused(op, req, err, **more):
+    return {"op": op, "req": req, "err": err, **more}
+
+
+def count(revision, keys):
+    return served("Range", {"key": "a", "count_only": True}, ok(revision, count=keys))
+
+
+WRONG_READ = served("Range", {"key": "absent"}, ok(1, count=9))
+
+
+@pytest.fixture
+def differences(tmp_path: Path):
+    """Return the messages of `check --all` on some lines."""
+
+    def check(*lines):
+        path = tmp_path / "answers.ndjson"
+        first = head(len(lines), quota_backend_bytes=QUOTA, member_id=OWN["memberID"])
+        path.write_text("".join(json.dumps(line) + "\n" for line in [first, *({"i": i} | line for i, line in enumerate(lines))]))
+        result = check_file(str(path), None, Limits(), all_violations=True)
+        messages = [violation.message for violation in result.details.violations or ()]
+        assert result.verdict is (Verdict.VIOLATED if messages else Verdict.HOLDS), result.message
+        return messages
+
+    return check
+
+
+def numbers(messages):
+    return [int(message.split()[1]) for message in messages]
+
+
+@pytest.mark.parametrize(("size", "fits"), [(QUOTA - COST - 1, True), (QUOTA - COST, False)])
+def test_the_recorded_size_decides_what_the_quota_refuses(differences, size, fits):
+    assert bool(differences(count(1, 0), served("Put", PUT, ok(2), db_size=size))) != fits
+    assert bool(differences(refused("Put", PUT, NO_SPACE, db_size=size))) == fits
+
+
+def test_the_quota_comes_before_the_validation_and_the_alarm_after_it(differences):
+    assert not differences(
+        refused("Put", {}, NO_SPACE, db_size=QUOTA),
+        served("Alarm", {}, ok(1, alarms=[OWN])),
+        refused("Put", {}, EMPTY_KEY, db_size=0),
+        refused("Put", PUT, NO_SPACE, db_size=0),
+        served("Alarm", {"action": "DEACTIVATE", **OWN}, ok(1, alarms=[OWN])),
+        served("Put", PUT, ok(2), db_size=0),
+    )
+
+
+@pytest.mark.parametrize(
+    ("bug", "lines"),
+    [
+        ("etcd#22134", [served("Txn", NESTED, SERVED, db_size=QUOTA), count(2, 1), served("Alarm", {}, ok(2))]),
+        ("etcd#14254", [refused("Txn", {}, NO_SPACE, db_size=QUOTA), served("Alarm", {}, ok(1, alarms=[OWN]))]),
+        (
+            "etcd#13084",
+            [
+                served("Alarm", {"action": "ACTIVATE", **UNTYPED}, ok(1, alarms=[UNTYPED])),
+                served("Alarm", {"action": "DEACTIVATE", **UNTYPED}, ok(1, alarms=[UNTYPED])),
+            ],
+        ),
+    ],
+)
+def test_a_fixed_bug_is_named_once(differences, bug, lines):
+    [message] = differences(count(1, 0), *lines)
+    assert message.startswith("request 1 ")
+    assert bug in message
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        served("Put", PUT, ok(2), db_size=QUOTA),
+        refused("Txn", {}, NO_SPACE, db_size=QUOTA - 1),
+        refused("Txn", NESTED, COMPACTED, db_size=QUOTA),
+        served("Txn", NESTED, ok(2), db_size=QUOTA),
+        served("Alarm", {"action": "ACTIVATE", **UNTYPED}, ok(1, alarms=[OWN])),
+    ],
+)
+def test_a_similar_difference_is_not_taken_for_a_known_bug(differences, line):
+    [message] = differences(count(1, 0), line)
+    assert "etcd#" not in message
+
+
+@pytest.mark.parametrize("changes_max", [1, 2, 1000])
+def test_a_refused_write_is_taken_back(differences, monkeypatch, changes_max):
+    monkeypatch.setattr(journal, "CHANGES_MAX", changes_max)
+    found = differences(
+        served("LeaseGrant", {"ID": 7, "TTL": 100}, ok(1, ID=7, TTL=100)),
+        served("Put", {"key": "b"}, ok(2)),
+        served("Put", PUT | {"lease": 7}, ok(3)),
+        refused("DeleteRange", {"key": "a"}, EMPTY_KEY),
+        count(3, 1),
+        served("LeaseRevoke", {"ID": 7}, ok(4)),
+        count(4, 0),
+        count(4, 1),
+    )
+    assert numbers(found) == [3, 7]
+    assert ["all earlier responses agree" in message for message in found] == [True, False]
+
+
+def test_the_check_ends_where_the_stores_have_other_content(differences):
+    assert numbers(differences(count(1, 0), WRONG_READ, served("Put", PUT, ok(3)), count(3, 1), WRONG_READ)) == [1, 2]
+
+
+@pytest.mark.parametrize(("elapsed_s", "is_plausible"), [(0, False), (50, False), (60, True)])
+def test_a_lease_may_have_lost_the_time_that_the_recording_took(differences, elapsed_s, is_plausible):
+    grant = served("LeaseGrant", {"ID": 7, "TTL": 100}, ok(1, ID=7, TTL=100))
+    query = served("LeaseTimeToLive", {"ID": 7}, ok(1, ID=7, TTL=40, grantedTTL=100), elapsed_s=elapsed_s)
+    assert bool(differences(grant, query)) != is_plausible
