@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.conformance.record.etcd import put_fixed_etcd_first
 from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S
 
@@ -95,3 +96,14 @@ def test_the_script_about_a_paused_leader_reports_its_try_and_leaves_nothing(tmp
     output = run("sh", FINDINGS / "etcd-deposed-leader-revokes.sh", folder=tmp_path, PORT=port, TRIES="1", TMPDIR=str(tmp_path))
     assert re.fullmatch(r"lease 1: (kept|revoked .*|undecided, .*)\n", output)
     assert not [*tmp_path.iterdir()]
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not shutil.which("curl"), reason="needs curl")
+def test_the_script_about_an_older_snapshot_reports_its_try_and_leaves_nothing(tmp_path: Path) -> None:
+    """The bug is a race of 3.7, so one try can have either outcome."""
+    variables = put_fixed_etcd_first({"PATH": os.environ["PATH"]}, tmp_path / "bin")
+    variables |= {"PORT": str(find_free_block(7, start=19443)), "TRIES": "1", "TMPDIR": str(tmp_path)}
+    output = run("sh", FINDINGS / "etcd-older-snapshot-last.sh", folder=tmp_path, **variables)
+    assert re.fullmatch(r"try 1: m\d has started again\n", output) or "slice bounds out of range" in output
+    assert [path.name for path in tmp_path.iterdir()] == ["bin"]
