@@ -60,7 +60,8 @@ def _reconcile(bugs: Bugs, view: View, due: float | None, key: Key, now: float) 
     """Delete what is left in a namespace. `due` is the time of the next pass."""
     if view.get(NAMESPACES, key) is None:
         return None
-    due = now + GRACE_S if due is None else due
+    # Each change of the namespace asks for a pass, also the write of its status. The queue keeps the earliest time.
+    due = now + GRACE_S if due is None else min(due, now + GRACE_S)
     if now < due:
         return Next(due, due - now)
     found = yield from sent_unless_gone(get(NAMESPACES.path(*key)))

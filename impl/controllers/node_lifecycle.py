@@ -80,8 +80,11 @@ class Pass:
             if ready == "True":
                 yield from self._clear(node)
             elif ready in EVICTING:
-                yield from self._mark(node, ready)
+                yield from self._mark(node, ready, is_forgotten=name in known and self._zones[zone].state == NEW)
+        # Each pass forgets a zone in which no node counts, but its queue lasts until the next one (handleDisruption).
+        queues = {name: Zone(NEW, zone.rate, waiting=zone.waiting) for name, zone in self._zones.items() if name not in are_ready}
         yield from self._adapt(are_ready)
+        self._zones |= {name: zone for name, zone in queues.items() if zone.waiting}
 
     def taint(self) -> Work:
         """Give taints to nodes that wait for them, as fast as their zone permits."""
@@ -138,15 +141,19 @@ class Pass:
         if last is None:
             created = seconds(node["metadata"]["creationTimestamp"])
             return Sign(heartbeat, renewal, self._now if ready or renewal else created)
-        is_new = heartbeat != last.heartbeat or renewal > last.renewal
+        # The removal of the condition is no sign of life (tryUpdateNodeHealth).
+        is_new = heartbeat not in (None, last.heartbeat) or renewal > last.renewal
         return Sign(heartbeat, max(renewal, last.renewal), self._now if is_new else last.time)
 
-    def _mark(self, node: Object, ready: str) -> Work:
-        """Let a node wait for its taint. One that has the other taint gets it at once."""
+    def _mark(self, node: Object, ready: str, *, is_forgotten: bool) -> Work:
+        """Let a node wait for its taint. One that has the other taint gets it at once.
+
+        A new zone does not know which of its nodes have been tainted, so it taints them again.
+        """
         name, zone = node["metadata"]["name"], zone_of(node)
         if any(has_taint(node, taint) for status, taint in EVICTING.items() if status != ready):
             yield from self._swap(node, ready)
-        elif not has_taint(node, EVICTING[ready]):
+        elif is_forgotten or not has_taint(node, EVICTING[ready]):
             self._zones[zone] = self._zones[zone].add(name)
 
     def _clear(self, node: Object) -> Work:
@@ -247,14 +254,14 @@ def _mark_unready(pod: Object, now: float) -> Object:
 def _silenced(node: Object, now: float) -> Object:
     """The node with conditions that nobody knows any more."""
     status = node["status"]
-    conditions = {each["type"]: each for each in status.get("conditions") or ()}
+    conditions = [*(status.get("conditions") or ())]
     for type_ in REPORTED:
-        old = conditions.get(type_)
+        old = condition(node, type_)
         if old is None:
             created = {"lastHeartbeatTime": node["metadata"]["creationTimestamp"], "lastTransitionTime": timestamp(now)}
             reason = {"reason": "NodeStatusNeverUpdated", "message": "The kubelet has never reported the status of the node."}
-            conditions[type_] = {"type": type_, "status": "Unknown"} | created | reason
+            conditions.append({"type": type_, "status": "Unknown"} | created | reason)
         elif old["status"] != "Unknown":
             reason = {"reason": "NodeStatusUnknown", "message": "The kubelet does not report the status of the node any more."}
-            conditions[type_] = old | {"status": "Unknown", "lastTransitionTime": timestamp(now)} | reason
-    return node | {"status": status | {"conditions": [*conditions.values()]}}
+            conditions[conditions.index(old)] = old | {"status": "Unknown", "lastTransitionTime": timestamp(now)} | reason
+    return node | {"status": status | {"conditions": conditions}}

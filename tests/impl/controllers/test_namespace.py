@@ -111,3 +111,9 @@ def test_a_failure_has_its_own_condition(fails, reason):
 def test_the_wait_is_half_of_the_longest_grace_period():
     pods = [make_pod(f"p{grace}", metadata=INSIDE, spec={"terminationGracePeriodSeconds": grace}) for grace in (30, 60)]
     assert empty(*pods)[0].after_s == 31
+
+
+@pytest.mark.parametrize(("due_s", "pause"), [(16, 5), (3, 3)])
+def test_a_change_of_a_namespace_brings_its_next_pass_forward(due_s, pause):
+    result = sync(namespace(NO_BUGS), ENDING, memory=NOW + due_s)
+    assert (result.writes, result.memory, result.after_s) == ([], NOW + pause, pause)

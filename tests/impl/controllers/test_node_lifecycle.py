@@ -72,6 +72,7 @@ def register(age_s):
         ([make_node()], Sign("", "", NOW - 50), None),
         ([make_node()], Sign("", "", NOW - 51), "NodeStatusUnknown"),
         ([make_node()], Sign("earlier", "", NOW - 51), None),
+        ([register(100)], Sign("removed", "", NOW - 61), "NodeStatusNeverUpdated"),
         ([make_node(), renew(99)], Sign("", ago(100), NOW - 51), None),
         ([make_node(), renew(101)], Sign("", ago(100), NOW - 51), "NodeStatusUnknown"),
         ([make_node()], None, None),
@@ -97,6 +98,13 @@ def test_a_node_is_unknown_after_its_grace_period_without_a_new_sign_of_life(cac
 def test_only_the_first_taint_of_a_node_waits_for_its_turn(node, sign, patches, waiting):
     done = monitor(node, sign=sign)
     assert (len(done.writes), done.memory.zones[0][1].waiting, done.after_s) == (patches, waiting, 0.1 if waiting else 5)
+
+
+@pytest.mark.parametrize("spec", [{}, taint("not-ready")])
+def test_a_node_that_does_not_count_and_is_alone_in_its_zone_is_tainted_after_each_pass(spec):
+    labels = {"topology.kubernetes.io/zone": "edge", "node.kubernetes.io/exclude-disruption": ""}
+    done = monitor(make_node(ready="False", spec=spec, metadata={"labels": labels}))
+    assert dict(done.memory.zones)["/edge"].waiting == ("node",)
 
 
 def test_a_zone_taints_one_unhealthy_node_every_ten_seconds():
