@@ -11,8 +11,11 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
 from math import floor, inf
 from typing import NamedTuple
+
+import psutil
 
 from kubeproof.conformance.conform.corpus.programs import start_program
 from kubeproof.conformance.conform.corpus.traffic import Server, Tenant, Traffic
@@ -80,6 +83,8 @@ class Stage:
         self._tenants = [*traffic.tenants.values()]
         self.follows_minutes = any(tenant.case.family == "cronjob" for tenant in self._tenants)
         self._processes: list[Process] = []
+        self._pids: list[int] = []
+        """Those of the components. A command may be a script around the program."""
         self._sampled: Hashable = None
         self._caught_up = 0.0
         self._up: float | None = None
@@ -136,6 +141,7 @@ class Stage:
 
     def stop_components(self) -> None:
         """Kill the components, if they run."""
+        self._pids = []
         while self._processes:
             self._processes.pop().kill()
         self._server.stop_components()
@@ -157,9 +163,13 @@ class Stage:
         """Wait until it works, which it does as soon as the last of its informers watches."""
         launched = time.time()
         with defer_signals():
-            self._processes.append(start_program(program, self._server))
+            process = start_program(program, self._server)
+            self._processes.append(process)
+        self._pids.append(process.popen.pid)
         if not self._wait(lambda: self._traffic.last_watch > launched, START_MAX_S):
             raise Inconclusive(f"{program.command[0]} has opened no watch within {START_MAX_S} s")
+        with suppress(psutil.NoSuchProcess):  # The next sample says that it has exited.
+            self._pids += [child.pid for child in psutil.Process(process.popen.pid).children(recursive=True)]
         self._require_calm(lambda: self._traffic.last_watch + STARTED_S)
 
     def _act(self, tenant: Tenant, step: int) -> None:
@@ -233,10 +243,9 @@ class Stage:
         for process in self._processes:
             process.require_running()
         self._traffic.deliver_notes()
-        components = [process.popen.pid for process in self._processes]
         now = time.time()
-        is_asleep = get_probe().are_asleep([*components, *self._server.list_pids(), os.getpid()])
-        sample = self._traffic.changes, get_probe().read_progress(components)
+        is_asleep = get_probe().are_asleep([*self._pids, *self._server.list_pids(), os.getpid()])
+        sample = self._traffic.changes, get_probe().read_progress(self._pids)
         if is_asleep and sample == self._sampled:
             self._traffic.calm = now
             self._schedule_recoveries(now)
