@@ -57,7 +57,8 @@ def compare_metrics(record: Record) -> Iterator[str]:
         target = objects[Key("replicasets.apps", write.key.namespace, spec["scaleTargetRef"]["name"])]
         pods = [value for key, value in objects.items() if value and key.resource == "pods"]
         try:
-            proposed = proposal(Workload(write.new, pods, status["currentReplicas"], at(target, "status", "replicas")), *metrics)
+            workload = Workload(write.new, pods, status["currentReplicas"], at(target, "status", "replicas"), write.time)
+            proposed = proposal(workload, *metrics)
             expected = min(max(proposed.replicas, spec["minReplicas"]), spec["maxReplicas"]), [proposed.status]
         except NoMetric:
             expected = at(write.old, "status", "desiredReplicas"), [{"type": ""}]

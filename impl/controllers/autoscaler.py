@@ -68,7 +68,7 @@ class Round:
         if current < self._spec["minReplicas"]:
             return self._spec["minReplicas"], "Current number of replicas below Spec.MinReplicas"
         pods = yield from self._pods(scale["status"].get("selector", ""))
-        workload = Workload(self.autoscaler, pods or (), current, scale["status"].get("replicas", 0))
+        workload = Workload(self.autoscaler, pods or (), current, scale["status"].get("replicas", 0), self._now)
         best = None if pods is None else (yield from self._propose(workload))
         if best is None:
             return None
@@ -78,7 +78,7 @@ class Round:
         return wanted, f"{best.name} above target" if wanted > current else "All metrics below target"
 
     def _pods(self, text: str) -> Generator[Report, Any, list[Object] | None]:
-        """The pods of the target, or None if they are unknown or another autoscaler has the same target."""
+        """The pods of the target, or None if they are unknown or also belong to another autoscaler of the same target."""
         namespace = self.autoscaler["metadata"]["namespace"]
         rivals = [
             each for each in self._view.select(AUTOSCALERS, by_namespace, namespace) if _target(each) == _target(self.autoscaler)
@@ -89,12 +89,13 @@ class Round:
             selector = None
         if selector is None:
             yield self._fail(ACTIVE, "InvalidSelector", "the HPA target's scale is missing a selector", f'got "{text}"')
-        elif len(rivals) > 1:
+            return None
+        pods = [each for each in self._view.select(PODS, by_namespace, namespace) if selector.matches(labels_of(each))]
+        if pods and len(rivals) > 1:
             names = ", ".join(each["metadata"]["name"] for each in rivals)
             yield self._fail(ACTIVE, "AmbiguousSelector", f"pods by selector {text} are controlled by multiple HPAs", names)
-        else:
-            return [each for each in self._view.select(PODS, by_namespace, namespace) if selector.matches(labels_of(each))]
-        return None
+            return None
+        return pods
 
     def _propose(self, workload: Workload) -> Generator[Report, Any, Proposal | None]:
         """The highest proposal, or None if it cannot be trusted."""

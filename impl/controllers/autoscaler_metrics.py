@@ -14,11 +14,14 @@ from typing import NamedTuple
 from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.quantities import MILLI, InvalidQuantity, Quantity, parse
 from kubeproof.impl.client.requests import Object
-from kubeproof.impl.controllers.pods import is_deleted, is_ready, phase
+from kubeproof.impl.client.times import seconds
+from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, phase
 
 USAGE = "kubeproof.io/usage"
 TOLERANCE = "0.1"
 AMOUNT_MAX = 2**63 - 1
+CPU_INITIALIZATION_S, READINESS_DELAY_S = 300, 30
+"""--horizontal-pod-autoscaler-cpu-initialization-period and --horizontal-pod-autoscaler-initial-readiness-delay."""
 
 
 class NoMetric(Exception):
@@ -32,6 +35,7 @@ class Workload(NamedTuple):
     pods: Sequence[Object]
     replicas: int
     present: int
+    now: float
 
     @property
     def ready(self) -> list[Object]:
@@ -127,7 +131,7 @@ def _usage(workload: Workload, name: str) -> Usage:
             continue
         own, pod_name = read_usage(pod, name), pod["metadata"]["name"]
         amount = shares.get(pod_name) if own is None else own
-        if phase(pod) == "Pending" or (amount is not None and name == "cpu" and not is_ready(pod)):
+        if phase(pod) == "Pending" or (amount is not None and name == "cpu" and _is_starting(pod, workload.now)):
             usage.unready.append(pod_name)
         elif amount is None:
             usage.missing.append(pod_name)
@@ -136,6 +140,16 @@ def _usage(workload: Workload, name: str) -> Usage:
     if not usage.known:
         raise NoMetric(f"no ready pod has a usage of {name}: annotate the autoscaler or its pods with {USAGE}: {name}=AMOUNT")
     return usage
+
+
+def _is_starting(pod: Object, now: float) -> bool:
+    """Whether a pod's use of the CPU says nothing yet. An old pod counts if it has once been ready (groupPods)."""
+    ready, start = condition(pod, "Ready"), pod["status"].get("startTime")
+    if ready is None or not start:
+        return True
+    since = ready.get("lastTransitionTime")
+    was_never_ready = not since or seconds(since) < seconds(start) + READINESS_DELAY_S
+    return ready["status"] == "False" and (was_never_ready or now < seconds(start) + CPU_INITIALIZATION_S)
 
 
 def _replicas(

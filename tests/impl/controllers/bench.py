@@ -139,6 +139,7 @@ class Bench:
             for each in pod["spec"]["containers"]
         ]
         own = {"phase": phase, "containerStatuses": containers, "podIP": "10.0.0.1"} | status
+        own.setdefault("startTime", pod["status"].get("startTime", timestamp(self.now)))
         own["conditions"] = [{"type": "Ready", "status": text, "lastTransitionTime": since}, *status.get("conditions", ())]
         path = f"{PATHS['Pod']}/{pod['metadata']['name']}"
         self.send("PUT", f"{path}/status", pod | {"status": pod["status"] | own})

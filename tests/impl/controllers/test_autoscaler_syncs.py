@@ -32,7 +32,7 @@ def make_users(text, **spec):
         usage, _, state = part.partition(" ")
         metadata = {"annotations": {USAGE: "" if usage == "-" else f"cpu={usage}"}}
         pods.append(make_pod(str(number), state, metadata=metadata, spec={"containers": [{"name": "main"} | REQUESTS]} | spec))
-    return pods
+    return [edit(pod, status={"startTime": ago(100)}) for pod in pods]
 
 
 @pytest.mark.parametrize(
@@ -51,7 +51,22 @@ def make_users(text, **spec):
     ],
 )
 def test_pods_without_a_reliable_metric_dampen_a_change(usages, replicas):
-    assert proposal(Workload(WEB, make_users(usages), 4, 4), CPU).replicas == replicas
+    assert proposal(Workload(WEB, make_users(usages), 4, 4, NOW), CPU).replicas == replicas
+
+
+@pytest.mark.parametrize(
+    ("age_s", "unready_s", "percent"),
+    [(600, 10, 150), (600, 590, 100), (200, 10, 100), (None, 10, 100)],
+)
+def test_an_unready_pod_counts_if_it_is_old_and_has_been_ready(age_s, unready_s, percent):
+    ready, other = make_users("1, 2")
+    conditions = [{"type": "Ready", "status": "False", "lastTransitionTime": ago(unready_s)}]
+    other["status"] = {"phase": "Running", "conditions": conditions} | ({"startTime": ago(age_s)} if age_s else {})
+    assert proposal(Workload(WEB, [ready, other], 2, 2, NOW), CPU).status["resource"]["current"]["averageUtilization"] == percent
+
+
+def test_two_autoscalers_are_no_rivals_without_pods():
+    assert sync(CONTROLLER, WEB, SCALE, edit(WEB, metadata={"name": "rival"})).reasons[0] == "FailedGetResourceMetric"
 
 
 @pytest.mark.parametrize(
@@ -63,7 +78,8 @@ def test_pods_without_a_reliable_metric_dampen_a_change(usages, replicas):
 )
 def test_the_request_of_a_pod(spec, percent):
     assert (
-        proposal(Workload(WEB, make_users("1", **spec), 1, 1), CPU).status["resource"]["current"]["averageUtilization"] == percent
+        proposal(Workload(WEB, make_users("1", **spec), 1, 1, NOW), CPU).status["resource"]["current"]["averageUtilization"]
+        == percent
     )
 
 
@@ -76,7 +92,7 @@ def test_the_request_of_a_pod(spec, percent):
 )
 def test_a_utilization_needs_a_request(metric, problem):
     with pytest.raises(NoMetric, match=problem):
-        proposal(Workload(WEB, make_users("1", resources={"requests": {"cpu": "0"}}), 1, 1), metric)
+        proposal(Workload(WEB, make_users("1", resources={"requests": {"cpu": "0"}}), 1, 1, NOW), metric)
 
 
 def behave(select="Max"):

@@ -115,5 +115,5 @@ def test_the_wait_is_half_of_the_longest_grace_period():
 
 @pytest.mark.parametrize(("due_s", "pause"), [(16, 5), (3, 3)])
 def test_a_change_of_a_namespace_brings_its_next_pass_forward(due_s, pause):
-    result = sync(namespace(NO_BUGS), ENDING, memory=NOW + due_s)
+    result = sync(namespace(NO_BUGS), ENDING, key=Key("", "web"), memory=NOW + due_s)
     assert (result.writes, result.memory, result.after_s) == ([], NOW + pause, pause)
