@@ -277,7 +277,7 @@ def taint_the_node_of_a_terminating_pod(release):
     view = View(release)
     key = Key("default", "web")
     view.put(NODES, Key("", "node"), {"spec": {"taints": [{"key": "broken", "effect": "NoExecute"}]}})
-    view.put(PODS, key, {"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {"nodeName": "node"}})
+    view.put(PODS, key, make("Pod", metadata={"deletionTimestamp": "2026-01-01T00:00:00Z"}, spec={"nodeName": "node"}))
     return any(taint_eviction(AS_RELEASED).reconcile(view, None, key, 0))
 
 
