@@ -233,7 +233,11 @@ def test_forms_of_a_cluster(tmp_path, form):
         (json.dumps(listed(*PODS)), "waits", "--cluster: expected the nodes of a cluster, too"),
         (json.dumps(listed(node("small", "2 cores"))), "waits", "FILE:1: Node small: status.allocatable"),
         (json.dumps(listed(*NODES, pod("waits", schedulerName="own"))), "waits", "waits: spec.schedulerName: expected default-"),
-        (json.dumps(listed(*NODES, pod("waits", resourceClaims=[{"name": "gpu"}]))), "waits", "yet: claims of devices"),
+        (
+            json.dumps(listed(*NODES, pod("waits", resourceClaims=[{"name": "gpu"}]))),
+            "waits",
+            "waits: the pod is not scheduled yet: claims of devices",
+        ),
         (
             json.dumps(listed(*NODES, pod("waits", schedulingGates=[{"name": "a"}]))),
             "waits",
