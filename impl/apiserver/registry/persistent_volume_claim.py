@@ -141,7 +141,7 @@ def _validated_change(value: Object, old: Object) -> Iterator[Cause]:
         fixed["volumeName"] = spec.get("volumeName")
     if not old["spec"].get("storageClassName") and "storageClassName" not in old["spec"]:
         fixed["storageClassName"] = spec.get("storageClassName")
-    if {name: each for name, each in spec.items() if each} != {name: each for name, each in fixed.items() if each}:
+    if any(spec.get(name) != fixed.get(name) for name in spec | fixed):
         message = "spec is immutable after creation except resources.requests and volumeAttributesClassName for bound claims"
         yield forbidden_field("spec", message)
     capacity = parse((old["status"].get("capacity") or {}).get("storage", 0)).nanos

@@ -66,9 +66,15 @@ def _drop_image_volumes(value: Object, resource: str) -> list[Match]:
     if not images:
         return []
     names = {image.parent.get("name") for image in images}
-    for pattern in ("volumes", f"{CONTAINERS}.volumeMounts"):
-        for field in find_pod_fields(value, resource, pattern):
-            field.value[:] = [entry for entry in field.value if entry.get("name") not in names]
-            if not field.value:
-                del field.parent[field.name]
+    for volumes in find_pod_fields(value, resource, "volumes"):
+        _replace_list(volumes, [volume for volume in volumes.value if "image" not in volume])
+    for mounts in find_pod_fields(value, resource, f"{CONTAINERS}.volumeMounts"):
+        _replace_list(mounts, [mount for mount in mounts.value if mount.get("name") not in names])
     return images
+
+
+def _replace_list(field: Match, entries: list[Object]) -> None:
+    if entries:
+        field.parent[field.name] = entries
+    else:
+        del field.parent[field.name]

@@ -110,8 +110,9 @@ RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
 def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Check:
     """When all events are handled, reconciling an object again changes nothing, now or before its next timer, and no pending
     pod can be scheduled. A periodic pass or a backoff only needs its timer. As released, a budget may miss a change of its
-    workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, and a restarted Job
-    controller a deleted Job. Otherwise a wake-up is lost or a requeue is dropped, and the change waits for an unrelated event."""
+    workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, a restarted Job
+    controller a deleted Job, and the garbage collector a late dependent of an owner in foreground deletion. Otherwise a wake-up
+    is lost or a requeue is dropped, and the change waits for an unrelated event."""
     for actor, change, after_s in overdue:
         if isinstance(change, str):
             sentence = f"{actor} {change}"

@@ -29,7 +29,7 @@ from kubeproof.impl.client.controller import Controller, Failed, Next
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Running, Unrest, named
 from kubeproof.impl.client.requests import PODS
-from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.client.view import View, by_owner, key_of
 from kubeproof.impl.cloud import cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
 from kubeproof.impl.cloud.calls import Read
@@ -76,7 +76,11 @@ def _list_object_and_pod_keys(controller: Controller, view: View) -> Iterable[Ha
 
 def _list_collector_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     resources = [watched.resource for watched in (*controller.watches, *controller.custom(view))]
-    return [Collected(resource, key_of(value)) for resource in resources for value in view.all(resource)]
+    stored = {Collected(resource, key_of(value)): value for resource in resources for value in view.all(resource)}
+    deleted = [value for value in stored.values() if at(value, "metadata", "deletionTimestamp")]
+    waiting = {uid(value) for value in deleted if "foregroundDeletion" in (at(value, "metadata", "finalizers") or ())}
+    # The release does not queue an object that names an owner after the foreground deletion of that owner has started.
+    return [key for key, value in stored.items() if value in deleted or waiting.isdisjoint(by_owner(value))]
 
 
 def _list_binder_keys(controller: Controller, view: View) -> Iterable[Hashable]:

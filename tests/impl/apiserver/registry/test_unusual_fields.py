@@ -154,6 +154,16 @@ def test_a_claim_keeps_an_attributes_class_once_its_volume_has_one(server, statu
     assert list_invalid_fields(server.patch(spec={"volumeAttributesClassName": ""})) == expected
 
 
+def test_an_unbound_claim_cannot_get_an_empty_attributes_class(server):
+    server.create(CLAIMS, CLAIM)
+    assert list_invalid_fields(server.patch(spec={"volumeAttributesClassName": ""})) == ["spec"]
+
+
+def test_a_namesake_of_a_dropped_image_volume_stays(server):
+    volumes = [{"name": "a", "image": {"reference": "a"}}, {"name": "a", "emptyDir": {}}]
+    assert server.create(PODS, CONTAINERS | {"volumes": volumes}).body["spec"]["volumes"][0] == volumes[1]
+
+
 def test_a_data_source_stays_beside_a_reference_and_must_match_it(server):
     source = {"apiGroup": "example.com", "kind": "Backup", "name": "a"}
     response = server.create(CLAIMS, CLAIM | {"dataSource": source, "dataSourceRef": source | {"name": "b"}})

@@ -173,7 +173,7 @@ def build_endpoints(bugs: Bugs) -> Cluster:
     promise = ClusterProperty(
         "endpoints_converge", "When pods change no more, the endpoints become right.", are_right, is_goal=True
     )
-    pod = create_object(PODS, "p", metadata={"labels": LABELS}, spec=TEMPLATE["spec"])
+    pod = create_object(PODS, "p", metadata={"labels": LABELS}, spec=TEMPLATE["spec"] | {"nodeName": "a"})
     setup = ACCOUNT, create_object(SERVICES, "web", spec={"selector": LABELS, "ports": [{"port": 80}]}), pod, report_running("p")
     kubelet = User((report_running("p", "False"), report_running("p")))
     return Cluster(promise, {"manager": build_manager(bugs, ENDPOINTS_OF_SERVICES), "kubelet": kubelet}, setup)
