@@ -27,6 +27,7 @@ from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     DAEMON_SETS,
     DEPLOYMENTS,
+    ENDPOINT_SLICES,
     ENDPOINTS,
     JOBS,
     PODS,
@@ -39,7 +40,9 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.cloud import cloud_controllers
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.endpoint_slice import NAME
 from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.scripted.request_shapes import Shape, read_audit_log, read_table, run_scripts
@@ -70,6 +73,7 @@ def rare_requests() -> Script:
         delete(SERVICES, "manual"),
         create(SERVICES, "web", spec=selecting),
         together(delete(SERVICES, "web"), create(SERVICES, "web", spec=selecting)),
+        create(ENDPOINT_SLICES, "surplus", metadata={"labels": {SERVICE_NAME: "web", MANAGED_BY: NAME}}, addressType="IPv6"),
         patch(CONFIG_MAPS, "kube-root-ca.crt", data={"ca.crt": "wrong"}),
         create(SERVICE_ACCOUNTS, "bot", secrets=[{"name": "token"}]),
         create(SECRETS, "token", metadata=token, type="kubernetes.io/service-account-token"),
