@@ -15,8 +15,8 @@ CHANGES_MAX = 1000
 class Journal:
     """The requests that have changed the keys or the leases of a member."""
 
-    def __init__(self, member: SoleMember) -> None:
-        self._copy(member, 0)
+    def __init__(self, member: SoleMember, now_ms: int) -> None:
+        self._copy(member, now_ms)
 
     def note(self, member: SoleMember, request: Request, response: Response | StoreError, now_ms: int) -> None:
         """Note a request to which the member has just responded."""

@@ -66,7 +66,7 @@ class Replay:
     ) -> None:
         options = Options(version, max_request_bytes, min_lease_ttl=min_lease_ttl, bugs=as_released(version))
         self._member = SoleMember(member_id, Server.alone(options), quota_bytes)
-        self._journal = Journal(self._member)
+        self._journal = Journal(self._member, 0)
         self._now_ms = 0
         self.died = False
         self.is_lost = False
@@ -77,8 +77,13 @@ class Replay:
 
     @property
     def server(self) -> Server:
-        """The store. A difference may replace it."""
+        """The store. A difference may replace it, and so may a caller that has restored a backup."""
         return self._member.kv
+
+    @server.setter
+    def server(self, server: Server) -> None:
+        self._member = SoleMember(self._member.id, server, self._member.applier.quota_bytes)
+        self._journal = Journal(self._member, self._now_ms)
 
     def compare(self, exchange: AnyExchange, longest_s: int) -> Difference | None:
         """Send a recorded request, and return where the responses differ, if they do. The trace took at most `longest_s`."""
