@@ -3,12 +3,9 @@
 These are the known differences from Kubernetes and from real providers:
 
 - Of the in-tree volumes, only PersistentVolumes of EBS, Azure Disk, Cinder and Portworx are attached, whatever a CSINode says.
-  In a trace, a write that depends on this is undecided.
-- A volume is detached from a ready node without regard to `volumesInUse`. In a trace, every difference in attachments is
-  undecided.
-- The attach-detach controller is safer than that of Kubernetes, because it counts each VolumeAttachment in its cache. The real
-  one reads them only when it starts, and ignores those of which it is uncertain. So after a failed request or a restart, it may
-  attach a `ReadWriteOnce` volume to a second node (findings/volume-on-two-nodes.md).
+  In a trace, a difference in attachments is therefore undecided.
+- The attach-detach controller runs here, and not in kube-controller-manager. It has no flags, and writes no Events.
+  Upstream misses the deletion of a pod that only a new list reveals, and so detaches its disks up to a minute later.
 - There are no volume snapshots.
 - An Ingress gets no address.
 - The simulated cloud provider names a load balancer after the name of its Service, and not after the UID. So after a restart of
@@ -25,16 +22,20 @@ from kubeproof.impl.controllers.options import DEFAULT, Options
 USER_AGENT = "cloud-controller-manager"
 
 
-def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
+def cloud_controllers(
+    cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, *, has_drivers: bool = True
+) -> tuple[Controller, ...]:
     """All of them, to run in a ControllerManager. Without `cluster_cidr` there are no routes."""
-    from kubeproof.impl.cloud import node_lifecycle, nodes, routes, services, volumes  # Most clusters have no cloud.
+    # Most clusters have no cloud.
+    from kubeproof.impl.cloud import attach_detach, external_attacher, node_lifecycle, nodes, routes, services
 
     period, cluster = options.route_reconciliation_period, options.cluster_cidr
     return (
         *nodes.controllers(cloud, options.node_status_update_frequency),
         node_lifecycle.controller(cloud, options.node_monitor_period, bugs),
         *services.controllers(cloud, bugs),
-        *volumes.controllers(cloud),
+        attach_detach.controller(has_drivers=has_drivers),
+        external_attacher.controller(cloud),
         *([routes.controller(cloud, period, cluster, bugs)] if cluster else []),
     )
 

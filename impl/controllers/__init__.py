@@ -63,8 +63,7 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
   namespace.
 - A node never gets a second range of pod addresses. In a trace, a write that depends on one is undecided.
 - There are no Events about nodes, Services or volume attachments.
-- Two kinds of write are compared in traces, but do not happen in a cluster that `serve` runs: a node's `volumesAttached`, and
-  the removal of unused legacy tokens.
+- The removal of unused legacy tokens is compared in traces, but does not happen in a cluster that `serve` runs.
 - In `serve`, the volume binder provisions no host paths. To recycle a volume, it creates the same pod as 1.34.3 does by
   default, and polls that pod each second, but nothing is emptied.
 

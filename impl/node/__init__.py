@@ -6,6 +6,7 @@ They differ from real nodes in these ways:
   exception is that `runAsNonRoot` with `runAsUser: 0` stops a container.
 - A pod starts, with a warning, even if one of its Secrets or ConfigMaps is missing. Charts often let a Job create these, and
   that Job's containers do not run here.
+- A pod starts without waiting for its volumes to be attached.
 """
 
 from kubeproof.impl.node.bugs import NO_BUGS, Bugs

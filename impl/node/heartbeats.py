@@ -17,7 +17,9 @@ from kubeproof.impl.client.requests import LEASES, NODES, Object, create, get, p
 from kubeproof.impl.client.times import micro_timestamp, timestamp
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.cloud.taints import UNINITIALIZED, has_taint
+from kubeproof.impl.cloud.volumes import MANAGED
 from kubeproof.impl.node.machine import Machine
+from kubeproof.impl.node.mounts import sync_mounts
 
 LEASE_NAMESPACE = "kube-node-lease"
 REPORT_S = 300.0
@@ -53,6 +55,7 @@ def beat(machine: Machine, view: View, memory: Memory | None, _key: Key, now: fl
     if not machine.is_cut_off:
         with suppress(Failed):
             memory = yield from (_report(machine, view, memory, now) if memory else _register(machine, view, now))
+        yield from sync_mounts(machine, view)
     return Next(memory, period_s)
 
 
@@ -135,8 +138,7 @@ def make_node(machine: Machine, clock: float) -> Object:
     of_cloud = [{"key": UNINITIALIZED, "value": "true", "effect": "NoSchedule"}] if machine.waits_for_cloud else []
     if taints := [*machine.taints, *of_cloud]:
         spec["taints"] = taints
-    node: Object = {"metadata": {"name": machine.name, "labels": labels | machine.labels}, "spec": spec, "status": {}}
-    if machine.leaves_attaching:
-        node["metadata"]["annotations"] = {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}
+    metadata = {"name": machine.name, "labels": labels | machine.labels, "annotations": {MANAGED: "true"}}
+    node: Object = {"metadata": metadata, "spec": spec, "status": {}}
     status = {"conditions": _conditions(node, machine, clock), "addresses": addresses, "nodeInfo": info}
     return node | {"status": status | _resources(machine)}

@@ -19,10 +19,12 @@ from kubeproof.impl.client.requests import NODES, PODS, Object, delete, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.client.workers import Workers
+from kubeproof.impl.cloud.volumes import list_claims
 from kubeproof.impl.node.admission import Rejection, rejection
 from kubeproof.impl.node.bugs import NO_BUGS, Bugs
 from kubeproof.impl.node.heartbeats import beat
 from kubeproof.impl.node.machine import Machine
+from kubeproof.impl.node.mounts import sync_mounts
 from kubeproof.impl.node.pod_status import ENDED, problems, reported
 from kubeproof.impl.node.pods import NodePod, next_time, stop, sync_containers
 from kubeproof.impl.scheduler.framework import NodeInfo, ObjectInfo, PodInfo
@@ -77,6 +79,14 @@ def sync_pod(machine: Machine, bugs: Bugs, view: View, _memory: None, uid: str, 
     if next_change < inf:
         return Next(after_s=next_change - now)
     return _poll(machine) if is_deleted else None
+
+
+def _sync_pod_and_mounts(machine: Machine, bugs: Bugs, view: View, memory: None, uid: str, now: float) -> Reporting:
+    has_claims = any(map(list_claims, view.select(PODS, by_uid, uid))) or any(pod == uid for pod, _ in machine.mounts)
+    result = yield from sync_pod(machine, bugs, view, memory, uid, now)
+    if has_claims and not machine.is_cut_off:
+        yield from sync_mounts(machine, view)
+    return result
 
 
 def _poll(machine: Machine) -> Next | None:
@@ -154,9 +164,8 @@ class Kubelet:
         self.user_agent = f"kubelet/{machine.name}"
         self._machine = machine
         self._handle = handle
-        self._start = partial(
-            ControllerManager, (heartbeats(machine), pods_controller(machine, bugs)), handle, notify, self.user_agent
-        )
+        pods = pods_controller(machine, bugs)._replace(reconcile=partial(_sync_pod_and_mounts, machine, bugs))
+        self._start = partial(ControllerManager, (heartbeats(machine), pods), handle, notify, self.user_agent)
         self._manager: ControllerManager | None = None
 
     @property

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from kubeproof.impl.client.requests import Object
+from kubeproof.impl.client.view import Key
 from kubeproof.impl.node.containers import TERMINATED
 from kubeproof.impl.node.images import Behaviours, by_name
 from kubeproof.impl.node.pods import NodePod, new_pod
@@ -28,6 +31,8 @@ class Machine:
         """By uid."""
         self.admitted: dict[str, PodInfo] = {}
         """The pods that need room, by uid."""
+        self.mounts: Mapping[tuple[str, Key], str] = {}
+        """The disk behind each claim of an admitted pod, by the pod's uid and the claim. It is "" if nothing is attached."""
         self.lease_s = 40
         """The duration of the node's Lease (nodeLeaseDurationSeconds)."""
         self.is_ready = True
@@ -41,8 +46,6 @@ class Machine:
         """The addresses of its pods."""
         self.is_given_addresses = False
         """Whether the controller manager chooses them (--allocate-node-cidrs)."""
-        self.leaves_attaching = False
-        """Whether its node asks a real controller manager to attach its volumes (enableControllerAttachDetach)."""
         self.phase = 1.0
         """The part of a period after which the kubelet first renews its Lease."""
         self.clock_s = 0.0

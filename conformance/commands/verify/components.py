@@ -285,7 +285,7 @@ COMPONENTS = (
     ),
     Component(
         name="volume attachment",
-        source="cloud/volumes.py",
+        source="cloud/attach_detach.py",
         specifications="",
         failover="scripted-disks",
         comparison=f"{PLANS}attachments.yaml",

@@ -142,6 +142,8 @@ class Kubelets:
         # (makeNodesReconciler). flannel and Calico read a peer's address from annotations that its own agent writes
         # (SubnetKubeManaged, K8sNodeToCalico), and each agent of Cilium creates its own CiliumNode.
         del node["status"]["addresses"]
+        # With its annotation, the cluster would ask a storage driver to attach disks to a machine that does not exist.
+        del node["metadata"]["annotations"]
         # The cluster's own DaemonSets, such as kube-proxy, tolerate all taints. Most of them select this label.
         del node["metadata"]["labels"]["kubernetes.io/os"]
         node["metadata"]["labels"] |= self._isolation.environment.node_labels

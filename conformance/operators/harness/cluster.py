@@ -325,7 +325,6 @@ class Cluster:
         machine = _PunctualMachine(name, number) if self.replacement.names else Machine(name, number)
         machine.may_end_containers = False  # No step does that, and each poll would be a jump of the clock.
         machine.is_given_addresses = NODE_RANGES in self.replacement.names
-        machine.leaves_attaching = bool(self._operator.replaces)
         return machine
 
     # ---- time

@@ -3,4 +3,4 @@ system: scripted
 options: {script: disks, lags: true}
 expected: holds
 distinct:
-  - {size: {}, states: 64, since: 1.34}
+  - {size: {}, states: 170, since: 1.34}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: disks, delays: true, crashes: true, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 184, since: 1.34}
+  - {size: {}, states: 372, since: 1.34}

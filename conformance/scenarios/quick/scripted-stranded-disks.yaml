@@ -3,4 +3,4 @@ system: scripted
 options: {script: stranded-disks}
 expected: holds
 distinct:
-  - {size: {}, states: 67, since: 1.34}
+  - {size: {}, states: 81, since: 1.34}

@@ -64,9 +64,8 @@ def test_a_deleted_lease_is_created_again_as_soon_as_that_succeeds():
     assert count_writes(world, 10, LEASE) == 2
 
 
-@pytest.mark.parametrize("leaves_attaching", [False, True])
-def test_a_node_registers_with_its_labels_and_says_who_attaches_volumes(leaves_attaching):
-    world, _ = start(labels={"zone": "a"}, leaves_attaching=leaves_attaching)
+def test_a_node_registers_with_its_labels_and_says_who_attaches_volumes():
+    world, _ = start(labels={"zone": "a"})
     metadata = world.get(NODE)["metadata"]
     assert metadata["labels"]["zone"] == "a"
-    assert ("volumes.kubernetes.io/controller-managed-attach-detach" in metadata.get("annotations", ())) == leaves_attaching
+    assert metadata["annotations"] == {"volumes.kubernetes.io/controller-managed-attach-detach": "true"}

@@ -82,6 +82,10 @@ def _get_volume_and_node(attachment: Object) -> tuple[str, str]:
     return get_attached_volume(attachment), node_of(attachment)
 
 
+def _has_mounted(node: Object | None, disk: str) -> bool:
+    return any(entry.endswith(f"^{disk}") for entry in items(node, "status", "volumesInUse"))
+
+
 def _find_disk_id(volume: Object | None) -> str:
     """Return the cloud's name for the disk of a volume, or "". An in-tree volume of EBS may have it as aws://ZONE/ID."""
     for source, field in DISK_IDS.items():
@@ -223,8 +227,8 @@ def disks_have_one_node(write: Write, history: History) -> Check:
 
 @on(CLOUD, needs=(CLOUD, SCRIPT), source="concepts/cluster-administration/node-shutdown/#storage-force-detach-on-timeout")
 def disks_in_use_stay_attached(call: Any, history: History) -> Check:
-    """A disk is detached only if no pod on its node needs it, and the node has unmounted it: it is ready, is out of service or
-    deleted, or has had six minutes. Otherwise writes are lost."""
+    """A disk is detached only if no pod on its node needs it, and the node does not report it as in use, is out of service, or
+    is not ready and has had six minutes. Otherwise writes are lost."""
     if type(call).__name__ != "DetachDisk":
         return None
 
@@ -236,11 +240,14 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Check:
     if all(map(is_used, history.iter_recent_states())):
         return Mismatch(f"that no pod on node {call.node} uses {call.volume}", "one")
     nodes = [state.get("nodes", call.node) for state in history.iter_recent_states("nodes")]
-    has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in collect_taint_keys(node) for node in nodes)
+    if any(not _has_mounted(node, call.volume) or OUT_OF_SERVICE in collect_taint_keys(node) for node in nodes):
+        return True
+    if all(has(node, "Ready") for node in nodes):
+        return Mismatch(f"that the node has unmounted {call.volume}", "it in status.volumesInUse", nodes[0])
     last_used = max((write.time for number, write in enumerate(history.writes) if is_used(history.get_state(number))), default=0)
     unused_s = history.now - last_used
     return expect(
-        has_unmounted or unused_s >= UNMOUNT_TIMEOUT_S,
+        unused_s >= UNMOUNT_TIMEOUT_S,
         f"{UNMOUNT_TIMEOUT_S} s to unmount {call.volume}",
         f"{unused_s:.0f} s",
         nodes[0],

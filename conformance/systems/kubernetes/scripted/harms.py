@@ -9,6 +9,7 @@ HARMS = {
     "completions_not_exceeded": "A Job starts a pod for work that another pod is doing or has already done.",
     "cron_jobs_know_their_jobs": "The status of a CronJob does not list one of its running Jobs.",
     "cron_jobs_start_on_time": "A CronJob does not start a Job that is due, although it lists no active one.",
+    "disks_have_one_node": "A ReadWriteOnce volume is attached to a second node, because its first attachment is uncertain.",
     "evicted_for_a_taint": "A pod is evicted, although its node has no NoExecute taint that the pod does not tolerate.",
     "intolerant_pods_are_evicted": "A pod stays on a node for longer than it tolerates one of the NoExecute taints there.",
     "nodes_with_instances_stay": "The cloud controller manager deletes a Node that is ready, or whose machine still exists.",

@@ -12,9 +12,10 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, Object
-from kubeproof.conformance.systems.kubernetes.objects.states import Objects
+from kubeproof.conformance.systems.kubernetes.objects.states import DEFAULT, Objects
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.script import Name, Send, create, delete, patch, send, together
+from kubeproof.impl.client.owners import owner_reference
 from kubeproof.impl.client.requests import (
     NAMESPACES,
     NODES,
@@ -24,6 +25,7 @@ from kubeproof.impl.client.requests import (
     SERVICE_ACCOUNTS,
     Resource,
 )
+from kubeproof.impl.cloud.volumes import CSI_PREFIX, MANAGED
 
 DRIVER = "disk.example.com"
 HOLD = {"finalizers": ["example.com/hold"]}
@@ -146,6 +148,38 @@ def volume(name: str, size: str = "1Gi", mode: str = "ReadWriteOnce", labels: Ob
     source = {} if "hostPath" in spec else {"csi": {"driver": DRIVER, "volumeHandle": name}}
     spec = {"accessModes": [mode], "capacity": {"storage": size}} | source | spec
     return create(PERSISTENT_VOLUMES, name, metadata={"labels": labels or {}}, spec=spec)
+
+
+def bound_volume(name: str, claim_name: str, mode: str = "ReadWriteOnce", owner: str = "") -> Send:
+    """Return the creation of a claim and its volume, as the binder leaves them. `owner` is the pod of an ephemeral volume."""
+    namespace, _, short_name = claim_name.rpartition("/")
+    namespace = namespace or DEFAULT
+
+    def get_uid(objects: Objects, kind: str, object_name: str) -> str:
+        return str(fields.at(objects.get(kind, object_name, namespace), "metadata", "uid"))
+
+    def refer_to_claim(objects: Objects) -> Object:
+        return {"namespace": namespace, "name": short_name, "uid": get_uid(objects, "persistentvolumeclaims", short_name)}
+
+    def refer_to_owner(objects: Objects) -> list[Object]:
+        return [owner_reference("v1", "Pod", owner, get_uid(objects, "pods", owner))] if owner else []
+
+    spec = claim_spec(mode=mode, volumeName=name)
+    return together(
+        create(PERSISTENT_VOLUME_CLAIMS, claim_name, metadata={"ownerReferences": refer_to_owner}, spec=spec),
+        volume(name, mode=mode, claimRef=refer_to_claim),
+        patch(PERSISTENT_VOLUME_CLAIMS, claim_name, status={"phase": "Bound"}),
+    )
+
+
+def managed_node(name: str) -> Send:
+    """Return the creation of a node whose kubelet leaves the attaching of disks to the controller."""
+    return together(node(name), patch(NODES, name, metadata={"annotations": {MANAGED: "true"}}))
+
+
+def report_mounts(name: str, *volumes: str) -> Send:
+    """Return a kubelet's report that its node has mounted exactly these volumes."""
+    return patch(NODES, name, status={"volumesInUse": [f"{CSI_PREFIX}{DRIVER}^{volume}" for volume in volumes]})
 
 
 def uses(*claims: str) -> list[Object]:

@@ -33,7 +33,6 @@ from kubeproof.impl.client.view import View, by_owner, key_of
 from kubeproof.impl.cloud import cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
 from kubeproof.impl.cloud.calls import Read
-from kubeproof.impl.cloud.volumes import ATTACHMENTS
 from kubeproof.impl.controllers.garbage_collector import Item as Collected
 from kubeproof.impl.controllers.tokens import Token
 from kubeproof.impl.controllers.volume_binder import Item as Bound
@@ -94,17 +93,12 @@ def _list_token_keys(controller: Controller, view: View) -> Iterable[Hashable]:
             yield Token(key_of(secret), at(secret, "metadata", "annotations", "kubernetes.io/service-account.name"))
 
 
-def _list_used_nodes(_controller: Controller, view: View) -> Iterable[Hashable]:
-    return sorted({node_of(value) for value in (*view.all(PODS), *view.all(ATTACHMENTS))} - {""})
-
-
 def _list_evictable_pods(_controller: Controller, view: View) -> Iterable[Hashable]:
     """The release evicts a terminating pod again if an event queues it, but owes it nothing."""
     return [key_of(pod) for pod in view.all(PODS) if not at(pod, "metadata", "deletionTimestamp")]
 
 
 KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
-    "attachdetach-controller": _list_used_nodes,
     "disruption-controller": _list_object_and_pod_keys,
     "generic-garbage-collector": _list_collector_keys,
     "job-controller": _list_object_and_pod_keys,

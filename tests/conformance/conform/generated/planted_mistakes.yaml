@@ -94,7 +94,7 @@ rules:
     - 1
     - create Pod web: {spec: {containers: [{name: app, image: app}], volumes: [{name: data, persistentVolumeClaim: {claimName: data}}]}}
     - delete Pod web: {}
-    mistake: [../cloud/volumes.py, "for each in surplus:", "for each in ():"]
+    mistake: [../cloud/attach_detach.py, "reconciler.actual.beliefs.keys() - needed.keys()", "()"]
   claim_modes_limit_nodes:
     plan:
     - attachments
@@ -105,7 +105,7 @@ rules:
     - create Pod a: {spec: {nodeName: node-1, containers: [{name: app, image: app}], volumes: [{name: data, persistentVolumeClaim: {claimName: share}}]}}
     - delete Pod a: {}
     - create Pod b: {spec: {nodeName: node-2, containers: [{name: app, image: app}], volumes: [{name: data, persistentVolumeClaim: {claimName: share}}]}}
-    mistake: [../cloud/volumes.py, "for each in surplus:", "for each in ():"]
+    mistake: [../cloud/attach_detach.py, "reconciler.actual.beliefs.keys() - needed.keys()", "()"]
   no_pod_after_backoff_limit:
     plan:
     - job

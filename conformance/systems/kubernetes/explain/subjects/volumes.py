@@ -9,16 +9,16 @@ from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subject import Attempt, Steps, Subject
 from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import find_owner_keys
-from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import FORWARD, PreferringView, intercept
+from kubeproof.conformance.systems.kubernetes.explain.subjects.steering import PreferringView
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
-from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object
-from kubeproof.impl.client.view import Key
-from kubeproof.impl.cloud.attached_volumes import report_volumes
-from kubeproof.impl.cloud.volumes import ATTACHMENTS, UNMOUNT_MAX_S, place
+from kubeproof.impl.client.view import Key, View, by_node
+from kubeproof.impl.cloud.attach_detach import UNMOUNT_MAX_S, Memory, Reconciler, is_abandoned, list_mounted
+from kubeproof.impl.cloud.attached_volumes import ActualState, Belief, is_attached, list_attached_disks, make_status_patch
+from kubeproof.impl.cloud.desired_volumes import find_volumes, is_terminated
+from kubeproof.impl.cloud.volumes import ATTACHMENTS, Placement, Volume, by_place, get_volume_name, read_volume
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.ephemeral_volume import EPHEMERAL_VOLUME
-from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.controllers.recycling import RECYCLER, Recycling
 from kubeproof.impl.controllers.volume_binder import Item, volume_binder
 from kubeproof.impl.controllers.volume_plugins import HOST_PATH, PROVISIONERS
@@ -72,30 +72,71 @@ def _state_binder_doubt(call: Call) -> str:
 
 
 def _start_attacher(attempt: Attempt) -> Steps:
-    """Run the sync of a node for one attachment: the release has an operation for each. Its timer is taken to have run out."""
-    name = attempt.calls[0].key.name
-
-    def skip_others(request: Request) -> object:
-        is_own = request.path.endswith(name) or name.encode() in request.body
-        return FORWARD if is_own else Response(200, {})
-
-    return intercept(place(attempt.view, attempt.now - UNMOUNT_MAX_S, attempt.key, attempt.now), skip_others)
+    """Run the operation for one attachment, with the memory that the nodes show. The time for unmounting is taken to be over."""
+    view = attempt.view
+    name = attempt.calls[0].key.name or at(attempt.calls[0].body, "metadata", "name")
+    node = view.get(NODES, Key("", attempt.key))
+    needed = _find_needed(view, attempt.key)
+    for placement, volume in needed.items():
+        if placement.attachment_name == name:
+            reconciler = Reconciler(view, Memory(attempt.now), attempt.now)
+            for holder in _list_holders(view, volume):
+                reconciler.actual.mark_attached(Placement(placement.disk, holder), volume)
+            yield from reconciler.attach(placement, volume)
+            return
+    placement = _find_placement(view, view.get(ATTACHMENTS, Key("", name)))
+    if placement:
+        belief = Belief(is_certain=False, is_listed=False, seems_mounted=False, unneeded_since=attempt.now - UNMOUNT_MAX_S)
+        actual = ActualState(frozenset({(placement, belief)}))
+        memory = Memory(attempt.now, mounted=frozenset(list_mounted(node) if node else ()), actual=actual)
+        yield from Reconciler(view, memory, attempt.now).detach(placement)
 
 
 def _start_reporter(attempt: Attempt) -> Steps:
-    """The operations that have just ended are those for the volumes whose entries the logged patch changes."""
-    cached = at(attempt.view.get(NODES, attempt.key), "status") or {}
-    patched = cached | (at(attempt.calls[0].body, "status") or {})
-    before, after = ({entry.get("name") for entry in items(status, "volumesAttached")} for status in (cached, patched))
-    return report_volumes(attempt.view, attempt.key.name, (before ^ after).__contains__)
+    """The operations that have just begun or ended are those for the disks whose entries the logged patch changes."""
+    view, name = attempt.view, attempt.key.name
+    node = view.get(NODES, attempt.key)
+    if node is None:
+        return
+    listed = {*list_attached_disks(node)}
+    patched = node["status"] | (at(attempt.calls[0].body, "status") or {})
+    changed = listed ^ {entry.get("name") for entry in items(patched, "volumesAttached")}
+    confirmed = [attachment for attachment in view.select(ATTACHMENTS, by_place, name) if is_attached(attachment)]
+    attached = {placement.disk for attachment in confirmed if (placement := _find_placement(view, attachment))}
+    held = [*_find_needed(view, name), *([] if is_abandoned(node, has_expired=True) else list_mounted(node))]
+    kept = (listed - changed) | (listed & attached & {placement.disk for placement in held})
+    yield make_status_patch(node, kept | ((attached & changed) - listed))
+
+
+def _find_needed(view: View, node: str) -> dict[Placement, Volume]:
+    pods = [pod for pod in view.select(PODS, by_node, node) if not is_terminated(pod)]
+    return {placement: volume for pod in pods for placement, volume in find_volumes(view, pod).items()}
+
+
+def _list_holders(view: View, volume: Volume) -> Iterator[str]:
+    """Yield the nodes that have a confirmed attachment of a volume and list it, so that the controller is certain of it."""
+    for attachment in view.select(ATTACHMENTS, by_place, ("volume", volume.name)):
+        node = view.get(NODES, Key("", attachment["spec"]["nodeName"]))
+        if node and is_attached(attachment) and volume.unique_name in list_attached_disks(node):
+            yield node["metadata"]["name"]
+
+
+def _find_placement(view: View, attachment: Object | None) -> Placement | None:
+    if attachment is None:
+        return None
+    if inline := attachment["spec"]["source"].get("inlineVolumeSpec"):
+        volume = read_volume({"metadata": {"name": ""}, "spec": inline})
+    else:
+        volume = read_volume(view.get(PERSISTENT_VOLUMES, Key("", get_volume_name(attachment))))
+    return volume and Placement(volume.unique_name, attachment["spec"]["nodeName"])
 
 
 def _digest_mounts(pod: Object) -> object:
-    return pod["spec"].get("nodeName"), pod["spec"].get("volumes"), has_ended(pod)
+    return pod["metadata"]["uid"], pod["spec"].get("nodeName"), pod["spec"].get("volumes"), is_terminated(pod)
 
 
 def _state_attacher_doubt(_call: Call) -> str:
-    return "the reference lacks some in-tree volume plugins, and differs after a failed attachment or detachment"
+    return "the reference lacks some in-tree volume plugins, and no log shows what the controller remembers"
 
 
 def _find_node(call: Call, store: Store) -> Iterator[Hashable]:

@@ -28,19 +28,23 @@ from kubeproof.conformance.systems.kubernetes.rules.volumes import (
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     HOLD,
+    bound_volume,
     claim,
     claim_spec,
+    managed_node,
     namespace,
     node,
     pod,
     remove,
     report,
+    report_mounts,
     report_node,
     taint,
     uses,
     volume,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Action,
     Change,
     Converge,
     Delay,
@@ -58,14 +62,15 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts.restrictions impo
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import CORRECT
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.volumes import CONTROLLERS
 from kubeproof.impl.client.controller import Controller
-from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, SERVICES, STORAGE_CLASSES
-from kubeproof.impl.cloud import Cloud, node_lifecycle, services, volumes
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, SERVICES, STORAGE_CLASSES
+from kubeproof.impl.cloud import Cloud, attach_detach, external_attacher, node_lifecycle, services
 from kubeproof.impl.cloud import nodes as node_controller
 from kubeproof.impl.cloud import routes as route_controller
 from kubeproof.impl.cloud.bugs import AS_RELEASED, NO_BUGS, Bugs
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.provisioner import DRIVER, provisioner
 from kubeproof.impl.cloud.resources import Disk, Instance, Route
+from kubeproof.impl.cloud.volumes import ATTACHMENTS
 
 UNINITIALIZED = {"key": cloud.UNINITIALIZED, "value": "true", "effect": "NoSchedule"}
 BEYOND_RESYNCS_S = 125
@@ -175,29 +180,43 @@ def instances() -> Script:
     return fixed.as_released(hazards, cloud_controllers=lambda provider: [node_lifecycle.controller(provider, 5, AS_RELEASED)])
 
 
+def make_attachers(provider: Cloud) -> list[Controller]:
+    """Return the attach-detach controller, and the driver that carries out its attachments."""
+    return [attach_detach.controller(), external_attacher.controller(provider)]
+
+
+def _make_attached_disk() -> list[Action]:
+    nodes = managed_node("a"), managed_node("b")
+    user = pod("old", nodeName="a", volumes=uses("data"))
+    return [ACCOUNT, *nodes, bound_volume("disk", "data"), user, report_mounts("a", "disk"), Wait(1)]
+
+
 def disks() -> Script:
     """A pod moves to another node with its disk, while the old node is unreachable for a while. Another disk is not free."""
-    setup = (
-        ACCOUNT,
-        node("a"),
-        node("b"),
-        volume("disk"),
-        claim("data", volumeName="disk"),
-        cloud_has("an administrator attaches a disk to another instance", disks=(Disk("taken", "c"),)),
-        *(volume("taken"), claim("taken", volumeName="taken")),
-        pod("old", nodeName="a", volumes=uses("data")),
-    )
+    taken = cloud_has("an administrator attaches a disk to another instance", disks=(Disk("taken", "c"),))
+    setup = taken, *_make_attached_disk(), bound_volume("taken", "taken")
     actions = [
-        pod("new", nodeName="b", volumes=uses("data")),
-        delete(PODS, "old"),
-        report_node("a", "Unknown"),
-        Converge(),
-        remove("old"),
-        Converge(2),
-        *(report_node("a", "True"), Wait(1), Converge(2), pod("late", nodeName="a", volumes=uses("taken"))),
+        *(pod("early", nodeName="b", volumes=uses("data")), report_node("a", "Unknown"), Converge()),
+        *(remove("old"), Converge(2), report_node("a", "True"), Wait(1), remove("early"), Converge()),
+        # After a restart, an attachment that its node does not list counts as mounted until that node changes.
+        *(report_mounts("a"), Wait(2), Converge(2), report_node("a", "False"), Wait(2), Converge(2)),
+        *(pod("new", nodeName="b", volumes=uses("data")), Wait(1), Converge(2), pod("late", nodeName="a", volumes=uses("taken"))),
     ]
     rules = cloud.disks_have_one_node, cloud.disks_in_use_stay_attached
-    return Script(rules, setup, actions, cloud_controllers=volumes.controllers, disturbed=("cloud", "volumeattachments"))
+    return Script(rules, setup, actions, cloud_controllers=make_attachers, disturbed=("cloud", "volumeattachments"))
+
+
+def uncertain_disks() -> Script:
+    """A pod waits for the disk of another node. If the detachment fails or is interrupted, both nodes get an attachment."""
+    actions = pod("new", nodeName="b", volumes=uses("data")), remove("old"), report_mounts("a"), Wait(2), Converge(2)
+    return Script(
+        [cloud.disks_in_use_stay_attached],
+        _make_attached_disk(),
+        actions,
+        cloud_controllers=make_attachers,
+        hazards=[cloud.disks_have_one_node],
+        prevention="storage that refuses to attach a volume to a second node",
+    )
 
 
 def provisioning() -> Script:
@@ -238,7 +257,7 @@ def provisioning() -> Script:
             claim("shared", mode="ReadWriteMany", storageClassName="brief"),
         ),
         pod("db", nodeSelector={ZONE: "one"}, volumes=uses("late", "later")),
-        create(volumes.ATTACHMENTS, "attached", spec=attachment),
+        create(ATTACHMENTS, "attached", spec=attachment),
         patch(PERSISTENT_VOLUMES, disk_of("kept"), spec={"capacity": {"storage": "9Gi"}}),
         together(grow("kept", "3Gi"), grow("brief", "3Gi"), grow("foreign", "3Gi")),
         *(Converge(), Fail("DELETE", "persistentvolumes")),
@@ -385,25 +404,25 @@ def joining_instances() -> Script:
 
 def stranded_disks() -> Script:
     """Disks of each mode for one node are wanted elsewhere. Their nodes are unreachable, one of them later out of service."""
-    modes = {"once": "ReadWriteOnce", "single": "ReadWriteOncePod", "own-tmp": "ReadWriteOnce", "other/once": "ReadWriteOnce"}
     attached = cloud_has("an administrator attaches a disk to another instance", disks=(Disk(*cloud.FOREIGN_DISK),))
-    setup = [attached, ACCOUNT, namespace("other"), *map(node, "abc")]
-    for name, mode in modes.items():
-        disk = name.replace("/", "-")
-        setup += [volume(disk, mode=mode), claim(name, mode=mode, volumeName=disk)]
+    setup = [
+        *(attached, ACCOUNT, namespace("other"), *map(managed_node, "abc")),
+        *(bound_volume("once", "once"), bound_volume("single", "single", "ReadWriteOncePod")),
+        *(bound_volume("other-once", "other/once"), bound_volume("taken", "taken")),
+        *(pod("first", nodeName="a", volumes=uses("once")), report_mounts("a", "once")),
+        *(pod("second", nodeName="b", volumes=uses("single")), report_mounts("b", "single"), Wait(1)),
+    ]
     ephemeral = [{"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": claim_spec()}}}]
-    setup += [pod("first", nodeName="a", volumes=uses("once")), pod("second", nodeName="b", volumes=uses("single"))]
-    setup += [volume("taken"), claim("taken", volumeName="taken")]
 
     def unreachable(name: str) -> Send:
         return together(report_node(name, "Unknown"), taint(name, "NoExecute", "node.kubernetes.io/unreachable"))
 
     out_of_service = taint("b", "NoExecute", "node.kubernetes.io/out-of-service")
     actions = [
-        pod("own", nodeName="c", volumes=ephemeral),
-        pod("other/db", nodeName="c", volumes=uses("once")),
+        *(pod("own", nodeName="c", volumes=ephemeral), bound_volume("own-tmp", "own-tmp", owner="own")),
+        *(pod("other/db", nodeName="c", volumes=uses("once")), Wait(1), report_mounts("c", "own-tmp", "other-once")),
         Delay(["volumeattachments"]),
-        *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), delete(PODS, "other/db"), report("own", "False")),
+        *(pod("new", nodeName="c", volumes=uses("once", "single")), Converge(), remove("other/db"), report("own", "False")),
         *(together(*map(unreachable, "ab")), Converge()),
         *(remove("first"), remove("second"), Wait(30), cloud_refuses("DetachDisk"), out_of_service, Wait(2)),
         *(cloud_refuses(), Converge(340), pod("thief", nodeName="c", volumes=uses("taken")), remove("thief"), Converge(5)),
@@ -414,10 +433,10 @@ def stranded_disks() -> Script:
         cloud.disks_in_use_stay_attached,
         cloud.attached_disks_have_an_attachment,
     )
-    return Script(rules, setup, actions, cloud_controllers=volumes.controllers)
+    return Script(rules, setup, actions, cloud_controllers=make_attachers)
 
 
 SCRIPTS = (
     *(balancers, slow_balancers, late_balancers, paused_balancers, routes, instances, disks, provisioning),
-    *(refused_balancers, refused_routes, unobserved_node, joining_instances, stranded_disks),
+    *(refused_balancers, refused_routes, unobserved_node, joining_instances, stranded_disks, uncertain_disks),
 )

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     claim,
     claim_spec,
+    managed_node,
     new_image,
     node,
     nth_pod,
@@ -26,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     pod,
     remove,
     report,
-    report_node,
+    report_mounts,
     scale,
     taint,
     template,
@@ -48,7 +49,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     patch,
     together,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.scripts.cloud import UNINITIALIZED, cloud_has
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.cloud import UNINITIALIZED, cloud_has, make_attachers
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.ownership import GADGETS, define_custom_kind
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.readiness import ENDPOINT_CONTROLLERS, create_pod_at
 from kubeproof.conformance.systems.kubernetes.scripted.walks import report_pod_status
@@ -211,16 +212,16 @@ def woken_evictions() -> Script:
 
 
 def woken_disks() -> Script:
-    """A claim precedes its volume, an attachment is deleted, and a disk waits for a node that is not ready."""
+    """A claim precedes its volume, an attachment is deleted, and a disk waits for its node to unmount it."""
     actions = [
         *(claim("data"), pod("old", nodeName="a", volumes=uses("data")), volume("disk"), Wait(16)),
-        delete(volumes.ATTACHMENTS, name_latest(volumes.ATTACHMENTS)),
-        *(pod("new", nodeName="b", volumes=uses("data")), report_node("a", "Unknown"), remove("old"), Wait(3)),
-        *(report_node("a", "True"), Wait(3), delete(PERSISTENT_VOLUME_CLAIMS, "data"), remove("new")),
+        *(delete(volumes.ATTACHMENTS, name_latest(volumes.ATTACHMENTS)), Wait(50), report_mounts("a", "disk")),
+        *(pod("new", nodeName="b", volumes=uses("data")), remove("old"), Wait(3)),
+        *(report_mounts("a"), Wait(3), delete(PERSISTENT_VOLUME_CLAIMS, "data"), remove("new")),
         *(volume("spare", "2Gi"), delete(PERSISTENT_VOLUMES, "spare"), Converge(3)),
     ]
     controllers = select_controllers("persistent-volume-binder", "pvc-protection-controller", "pv-protection-controller")
-    return Script((), [ACCOUNT, node("a"), node("b")], actions, controllers, volumes.controllers)
+    return Script((), [ACCOUNT, managed_node("a"), managed_node("b")], actions, controllers, make_attachers)
 
 
 def woken_drivers() -> Script:

@@ -93,11 +93,9 @@ def test_an_in_tree_provisioner_excuses_no_wrong_phase():
     assert [deviation.gap for deviation in list_deviations(calls) if deviation.place == release.place] == [None]
 
 
-def test_a_second_attachment_after_a_failed_detachment_is_a_gap():
+def test_a_second_attachment_after_a_failed_detachment_is_explained():
     # An older cache would lack the first attachment, and so explain the second.
-    account = explain_writes(read_calls("attachments/moving"), Settings(2, 2, is_complete=True))
-    [creation] = [deviation for deviation in account.deviations if deviation.request.startswith("POST")]
-    assert "detachment" in creation.gap.reason
+    assert explain_writes(read_calls("attachments/moving"), Settings(2, 2, is_complete=True)).deviations == []
 
 
 def test_the_creation_of_a_host_path_is_repeated_after_a_lost_response():
