@@ -23,6 +23,7 @@ from tools.corpus.branches import ROOT, Branches
 
 MEASURED = (
     r"kubeproof\.impl\.(controllers\.(?!template_)|scheduler\.|client\.(conditions|owners)"
+    r"|cloud\.(attach|desired_volumes|volume)"
     r"|apiserver\.(admission\.(usage|resource_quota)|actions\.eviction))"
 )
 """The modules whose branches count. The text and the hash of a template are not compared."""

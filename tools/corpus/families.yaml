@@ -189,6 +189,62 @@ families:
           required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [zzns-n2]}]}]}}}}
       - {kind: PersistentVolume, metadata: {name: zzns-v3}, spec: {<<: *volume-spec, hostPath: {path: /zzns}}}
 
+  attachments:
+    cases: 50
+    files: [cloud/attach*, cloud/desired_volumes, cloud/volume*]
+    starts:
+      - - &managed-1
+          kind: Node
+          metadata: {name: zzns-n1, annotations: &managed {volumes.kubernetes.io/controller-managed-attach-detach: "true"}}
+          status: {conditions: *ready}
+        - &managed-2 {kind: Node, metadata: {name: zzns-n2, annotations: *managed}, status: {conditions: *ready}}
+        - &bound-claim {<<: *claim, spec: {<<: *claim-spec, volumeName: zzns-v1}, status: {phase: Bound}}
+        - &disk
+          <<: *volume
+          spec: &disk-spec
+            <<: *volume-spec
+            csi: {driver: zzns-disks, volumeHandle: zzns-v1}
+            claimRef: {namespace: zzns, name: data, uid: "{uid PersistentVolumeClaim/data}"}
+        - &user {kind: Pod, metadata: {name: a}, spec: {containers: *containers, nodeName: zzns-n1, volumes: *uses-claim}}
+      - [*managed-1, *managed-2, *bound-claim, {<<: *disk, spec: {<<: *disk-spec, accessModes: [ReadWriteMany]}}, *user]
+      - - <<: *managed-1
+          status:
+            conditions: *ready
+            volumesAttached: [{name: &in-use kubernetes.io/csi/zzns-disks^zzns-v1, devicePath: ""}]
+            volumesInUse: [*in-use]
+        - *managed-2
+        - *bound-claim
+        - *disk
+        - kind: VolumeAttachment
+          metadata: {name: "{attachment zzns-v1 zzns-disks zzns-n1}", finalizers: [external-attacher/zzns-disks]}
+          spec: {attacher: zzns-disks, nodeName: zzns-n1, source: {persistentVolumeName: zzns-v1}}
+          status: {attached: true}
+        - *user
+      - - *managed-1
+        - {<<: *bound-claim, metadata: {name: data2}, spec: {<<: *claim-spec, volumeName: zzns-v2}}
+        - kind: PersistentVolume
+          metadata: {name: zzns-v2}
+          spec:
+            <<: *volume-spec
+            csi: {driver: zzns-disks, volumeHandle: zzns-v2}
+            claimRef: {namespace: zzns, name: data2, uid: "{uid PersistentVolumeClaim/data2}"}
+        - *bound-claim
+        - *disk
+        - <<: *user
+          spec:
+            containers: *containers
+            nodeName: zzns-n1
+            volumes: [{name: data, persistentVolumeClaim: {claimName: data}}, {name: more, persistentVolumeClaim: {claimName: data2}}]
+      - - *managed-1
+        - {<<: *user, spec: {containers: *containers, nodeName: zzns-n1, volumes: *uses-template}}
+        - <<: *bound-claim
+          metadata:
+            name: a-scratch
+            ownerReferences: [{apiVersion: v1, kind: Pod, name: a, uid: "{uid Pod/a}", controller: true}]
+        - {<<: *disk, spec: {<<: *disk-spec, claimRef: {namespace: zzns, name: a-scratch, uid: "{uid PersistentVolumeClaim/a-scratch}"}}}
+    later:
+      - {kind: CSIDriver, metadata: {name: zzns-disks}, spec: {attachRequired: false}}
+
   taints:
     cases: 40
     files: [controllers/taint_eviction, controllers/pod_garbage_collector, controllers/disruptions]

@@ -21,7 +21,7 @@ DOMAINS = (HOSTNAME, REGION, "topology.kubernetes.io/zone")
 OWN_VALUES = frozenset(
     {*DOMAINS, "failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone"}
     | {"nodeName", "nominatedNodeName", "volume.kubernetes.io/selected-node"}
-    | {"volumeName", "volumeHandle", "storageClassName", "volume.beta.kubernetes.io/storage-class"}
+    | {"volumeName", "persistentVolumeName", "volumeHandle", "storageClassName", "volume.beta.kubernetes.io/storage-class"}
 )
 """Fields, labels and annotations that name something without a namespace."""
 SHARED_ANNOTATIONS = frozenset(
@@ -29,12 +29,15 @@ SHARED_ANNOTATIONS = frozenset(
     | {"service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"}
 )
 """A default class would get the claims of all cases, and hints follow the capacity of all nodes."""
+CLAIM_FIELDS = frozenset({"name", "persistentVolumeClaim", "ephemeral"})
+CSI_OR_UNATTACHED = frozenset({"csi", "hostPath", "local", "nfs"})
+"""Only these sources are used with attachments. An in-tree disk has a name that other cases may use, too."""
 
 
 def is_apart(family: Family, value: Object) -> bool:
     """Return whether an object can neither affect another case nor be affected by one."""
     metadata = value.get("metadata", {})
-    if not KINDS[value["kind"]].namespaced and not metadata.get("name", "").startswith(OWN):
+    if not KINDS[value["kind"]].namespaced and not metadata.get("name", "").startswith((OWN, f"{{attachment {OWN}")):
         return False
     if metadata.get("namespace", OWN) != OWN or not SHARED_ANNOTATIONS.isdisjoint(metadata.get("annotations", ())):
         return False
@@ -43,6 +46,7 @@ def is_apart(family: Family, value: Object) -> bool:
 
 def _is_kind_apart(family: Family, value: Object) -> bool:
     labels, spec = value["metadata"].get("labels", {}), value.get("spec", {})
+    has_attachments = "VolumeAttachment" in family.kinds
     match value["kind"]:
         case "Namespace":
             return bool(value["metadata"]["name"] == OWN)
@@ -50,6 +54,10 @@ def _is_kind_apart(family: Family, value: Object) -> bool:
             return REGION in labels or NODE_LIFECYCLE not in family.components
         case "Pod" if family.has_scheduler:
             return bool(spec.get("nodeName")) or OWN in spec.get("nodeSelector", ())
+        case "Pod" if has_attachments:
+            return all(volume.keys() <= CLAIM_FIELDS for volume in spec.get("volumes", ()))
+        case "PersistentVolume" if has_attachments:
+            return not CSI_OR_UNATTACHED.isdisjoint(spec)
         case "DaemonSet":
             return OWN in spec.get("template", {}).get("spec", {}).get("nodeSelector", ())
         case "PersistentVolume":  # The pod that recycles a volume runs in the namespace `default`.

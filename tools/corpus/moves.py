@@ -1,4 +1,4 @@
-"""Draws what a user does next to the cluster of an experiment. These moves apply to every kind; absent.py has the others."""
+"""Draws what a user does next in an experiment. These moves apply to every kind; absent.py and attaching.py have the others."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Delete,
 from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from tools.corpus.absent import Absent, Move
+from tools.corpus.attaching import Attaching
 from tools.corpus.choices import Choices
 from tools.corpus.experiment import Experiment
 from tools.corpus.isolation import HOSTNAME
@@ -64,6 +65,8 @@ class Moves:
         kind = self._choices.choose("kind", {kind: count**0.5 + (kind in main_kinds) for kind, count in counts.items()})
         key = self._random.choice([key for key, value in self._objects.items() if value["kind"] == kind])
         moves = self._list_moves(key, is_needed=kind in main_kinds and counts[kind] == 1) | self._absent.list_moves(kind)
+        if "VolumeAttachment" in self._family.kinds:
+            moves |= Attaching(self._random, self._objects).list_moves(kind)
         by_name = {move.__name__: move for move in moves}
         return by_name[self._choices.choose(kind, {move.__name__: weight for move, weight in moves.items()})](key)
 

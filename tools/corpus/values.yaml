@@ -185,6 +185,11 @@ examples:
   volumeAttributesClassName: [zzns-gold, ""]
   driver: &drivers [example.com, example.org, pd.csi.storage.gke.io, ebs.csi.aws.com]
   CSINodeDriver.name: *drivers
+  volumesInUse: &disks [kubernetes.io/csi/zzns-disks^zzns-v1, kubernetes.io/csi/zzns-disks^zzns-v2]
+  AttachedVolume.name: *disks
+  devicePath: [""]
+  attacher: [zzns-disks]
+  persistentVolumeName: *volumes
   provisioner: &provisioners [example.com, kubernetes.io/no-provisioner, kubernetes.io/gce-pd, kubernetes.io/other]
   TopologySelectorLabelRequirement.key: [topology.kubernetes.io/zone]
   TopologySelectorLabelRequirement.values: *zones

@@ -193,7 +193,7 @@ PARTS = (
         "cloud",
         "instances, balancers, routes",
         ("cloud", "load_balancers", "routes"),
-        ("controllers/cloud*", "controllers/route-*", "controllers/service-*"),
+        ("controllers/cloud*", "controllers/route-*", "controllers/service-*", "corpus/attachments.*"),
         "scripted-converging-balancers",
         "its manager crashes",
         systems=CLUSTERS,

@@ -23,6 +23,7 @@ CONCERNS = {
     "disruption": {"PodDisruptionBudget"},
     "quota": {"ResourceQuota"},
     "volumes": {"PersistentVolume", "PersistentVolumeClaim", "Pod"},
+    "attachments": {"Node", "Pod", "VolumeAttachment"},
     "taints": {"Node", "Pod"},
     "nodes": {"Node", "Pod"},
     "namespaces": {"Namespace"},

@@ -25,9 +25,11 @@ from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, K
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.conformance.systems.kubernetes.corpus.reference import FORBIDDEN, WRITES_MAX, name_write
 from kubeproof.conformance.systems.kubernetes.corpus.session import Send, Session
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.bodies import value_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Resource, collection_of
+from kubeproof.impl.cloud.volumes import ATTACHMENTS, Placement
 
 POD_METRICS = Resource("/apis/metrics.k8s.io/v1beta1", "pods")
 
@@ -86,6 +88,8 @@ class Traffic:
         self.last_watch = 0.0
         """When a component has last opened a watch."""
         self._notes = deque[Callable[[], None]]()
+        self._attachments: dict[str, str] = {}
+        """The node of each VolumeAttachment that may be written. Its name is a hash, and so does not tell its case."""
 
     def admit(self, cases: Iterable[Case], send: Send) -> None:
         """Give each case a namespace. No generated name, hash or uid can contain one, since none has both a z and a 0."""
@@ -113,12 +117,17 @@ class Traffic:
                 self._note_event(value_of(request, api_version, "Event"))
             return Response(201, {"apiVersion": api_version, "kind": "Event", "metadata": {}})
         name = request.path.partition(f"/{resource.plural}/")[2]
+        if resource == ATTACHMENTS and request.method == "POST":
+            attachment = value_of(request, KINDS["VolumeAttachment"].api_version, "VolumeAttachment")
+            self._learn_attachments("VolumeAttachment", attachment)
+            name = attachment["metadata"].get("name", "")
         tenant = self._find_tenant({"namespace": namespace, "name": name})
         return FORBIDDEN if tenant and self._refuses(tenant, request) else None
 
     def note(self, kind: str, value: Object, *, is_gone: bool) -> None:
         """Take a write that the server has made."""
         self.changes += 1
+        self._learn_attachments(kind, value)
         if tenant := self._find_tenant(value["metadata"]):
             tenant.writes += 1
             self._notes.append(partial(tenant.session.note, kind, value, time.time(), is_gone=is_gone))
@@ -133,7 +142,16 @@ class Traffic:
             self._notes.append(partial(tenant.session.note_event, event))
 
     def _find_tenant(self, metadata: Mapping[str, str]) -> Tenant | None:
-        return self.tenants.get(metadata.get("namespace") or metadata.get("name", "")[: len(OWN)])
+        name = metadata.get("name", "")
+        return self.tenants.get(metadata.get("namespace") or self._attachments.get(name, name)[: len(OWN)])
+
+    def _learn_attachments(self, kind: str, value: Object) -> None:
+        name = value["metadata"].get("name", "")
+        if kind == "VolumeAttachment":
+            self._attachments[name] = at(value, "spec", "nodeName") or ""
+        elif kind == "Node":  # The controller also deletes the attachments that a node lists, even if they do not exist.
+            for entry in items(value, "status", "volumesAttached"):
+                self._attachments[Placement(entry["name"], name).attachment_name] = name
 
     def _refuses(self, tenant: Tenant, request: Request) -> bool:
         now = time.time()
@@ -153,8 +171,8 @@ def list_kinds(cases: Collection[Case]) -> list[str]:
 
 def _list_pod_metrics(request: Request, namespace: str, read: Send) -> Response:
     def list_objects(kind: str, query: Mapping[str, str]) -> list[Object]:
-        items = read(Request("GET", get_path(kind, namespace), query)).body.get("items") if kind in KINDS else None
-        return [value | {"kind": kind} for value in items or ()]
+        listed = read(Request("GET", get_path(kind, namespace), query)).body.get("items") if kind in KINDS else None
+        return [value | {"kind": kind} for value in listed or ()]
 
     return report_usage(list_objects("Pod", request.query), cache(partial(list_objects, query={})), time.time())
 

@@ -78,6 +78,11 @@ FAMILIES = {
             "persistentvolume-binder persistentvolume-protection persistentvolumeclaim-protection ephemeral-volume",
             f"{_STORAGE} Pod",
         ),
+        _declare(
+            "attachments",
+            "persistentvolume-attach-detach",
+            "Node Pod PersistentVolume PersistentVolumeClaim VolumeAttachment CSIDriver",
+        ),
         _declare("taints", "taint-eviction pod-garbage-collector", "Node Pod"),
         _declare("nodes", "node-lifecycle", "Node Pod"),
         _declare("namespaces", "namespace", "Namespace ConfigMap Pod Service"),

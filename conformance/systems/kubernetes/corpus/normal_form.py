@@ -6,6 +6,7 @@
 | `web-~` | a name that was generated from the prefix `web-` |
 | `{uid Pod/a}`, `{uid Pod/a@2}` | the uid of the first object of that name, and of the second |
 | `{hash 1}` | the hash of the first template for which a controller has made a revision |
+| `{attachment HANDLE DRIVER NODE}` | the name of the VolumeAttachment of that disk and that node, which is a hash of the three |
 | `{step 2}` | any time within that step |
 | `{seconds ago 300}` | a time before the case began |
 | `Y3JlZGVudGlhbA==` | a token or a certificate. It is valid in a Secret, as it is `credential` in base64 |
@@ -18,6 +19,7 @@ import re
 from base64 import b64encode
 from bisect import bisect_right
 from collections import Counter
+from hashlib import sha256
 from typing import Any
 
 import msgspec
@@ -45,7 +47,7 @@ DESCRIPTION = "kubernetes.io/description"
 """Of this annotation, it only matters whether it has a text."""
 UNORDERED = frozenset(
     {"conditions", "finalizers", "taints", "active", "succeeded", "failed"}
-    | {"endpoints", "subsets", "addresses", "notReadyAddresses", "forZones"}
+    | {"endpoints", "subsets", "addresses", "notReadyAddresses", "forZones", "volumesAttached"}
 )
 """The order of these lists depends on that of a map, or on which worker was first."""
 _CHOSEN = re.compile(
@@ -55,7 +57,7 @@ _CHOSEN = re.compile(
     r"|(?P<address>10\.96\.\d+\.\d+)"
     r'|(?<=odePort":)(?P<port>\d+)'
 )
-_PLACEHOLDER = re.compile(r'\{(uid|hash) ([^{}"]+)\}|\{(step|seconds ago|minute) (-?\d{1,9})\}')
+_PLACEHOLDER = re.compile(r'\{(uid|hash|attachment) ([^{}"]+)\}|\{(step|seconds ago|minute) (-?\d{1,9})\}')
 
 
 def encode(value: Any) -> str:
@@ -79,11 +81,19 @@ class Placeholders:
         self._incarnations = Counter[str]()
         self._generated: dict[str, str] = {}
         self._hashes: dict[str, str] = {}
+        self._handles: set[str] = set()
+        self._attachments: dict[str, str] = {}
 
-    def learn(self, kind: str, metadata: Object) -> None:
+    def learn(self, kind: str, value: Object) -> None:
         """Take note of the uid and the name of an object, unless it is known."""
+        metadata = value["metadata"]
         if metadata["uid"] in self._uids:
             return
+        if kind == "PersistentVolume" and "csi" in value["spec"]:
+            self._handles.add(value["spec"]["csi"]["volumeHandle"])
+        if kind == "VolumeAttachment":  # It does not name its handle. If none gives its name, that stays as it is.
+            for handle in self._handles:
+                self._name_attachment(f"{handle} {value['spec']['attacher']} {value['spec']['nodeName']}")
         name, labels, prefix = metadata["name"], metadata.get("labels") or {}, metadata.get("generateName", "")[:PREFIX_MAX]
         for hashed in (labels.get(label, "") for label in HASH_LABELS.get(kind, ())):
             if len(hashed) > SUFFIX_LENGTH and name.endswith(hashed):
@@ -119,9 +129,14 @@ class Placeholders:
         text = _PLACEHOLDER.sub(self._find_value, text)
         return text.replace(OWN, self._namespace).replace(_OWN_IN_SECRET, self._namespace_in_secret)
 
+    def _name_attachment(self, words: str) -> str:
+        name = f"csi-{sha256(words.replace(' ', '').encode()).hexdigest()}"
+        self._attachments[name] = f"{{attachment {words}}}"
+        return name
+
     def _hide(self, text: str) -> str:
         text = _CHOSEN.sub(self._find_placeholder, text)
-        for table in (self._generated, self._hashes):
+        for table in (self._generated, self._hashes, self._attachments):
             for actual, placeholder in table.items():
                 text = text.replace(actual, placeholder)
         return text.replace(self._namespace, OWN).replace(self._namespace_in_secret, _OWN_IN_SECRET)
@@ -148,6 +163,8 @@ class Placeholders:
                 return next((uid for uid, key in self._uids.items() if key == found[2]), NO_UID)
             case "hash":
                 return next((actual for actual, placeholder in self._hashes.items() if placeholder == found[0]), "unknown")
+            case "attachment":
+                return self._name_attachment(found[2].replace(OWN, self._namespace))
             case "minute":
                 return str(self.starts[0] // 60 + int(found[4]))
             case "step":

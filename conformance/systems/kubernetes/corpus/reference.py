@@ -43,6 +43,7 @@ from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.client.requests import NAMESPACES, collection_of, create
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.cloud import attach_detach
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
@@ -66,7 +67,7 @@ FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "
 
 
 class Chance(NamedTuple):
-    """What a case must not depend on. The seed decides generated names, uids and the scheduler's ties."""
+    """What a case must not depend on. The seed decides generated names, uids and ties, such as the scheduler's."""
 
     seed: int = 0
     is_slow: bool = False
@@ -85,9 +86,10 @@ def name_write(request: Request) -> str:
 
 
 @cache
-def find_controllers(family: Family) -> list[Controller]:
+def find_controllers(family: Family, *, is_reversed: bool = False) -> list[Controller]:
     """Return the reference's controllers of a family."""
-    return [each for each in (*all_controllers(OPTIONS), ROLE_AGGREGATION) if get_flag_name(each) in family.controllers]
+    attacher = attach_detach.controller(partial(sorted, reverse=is_reversed))
+    return [each for each in (*all_controllers(OPTIONS), ROLE_AGGREGATION, attacher) if get_flag_name(each) in family.controllers]
 
 
 def make_settings(release: Release) -> Settings:
@@ -179,7 +181,8 @@ class ReferenceRun(Alone):
     def _start_components(self) -> None:
         family = self.session.family
         if family.controllers:
-            self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, find_controllers(family), release=self._release))
+            controllers = find_controllers(family, is_reversed=self._chance.seed % 3 > 0)
+            self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, controllers, release=self._release))
         if family.has_scheduler:
             configuration = Configuration().with_release(self._release)
             choose = Random(self._chance.seed).choice

@@ -105,7 +105,7 @@ class Session:
         known = self._objects.pop(uid, None)
         if known is None:
             self._created[kind] += 1
-            self._placeholders.learn(kind, value["metadata"])
+            self._placeholders.learn(kind, value)
         if not is_gone:
             self._objects[uid] = _Stored(kind, value, known.step if known else len(self._placeholders.starts))
         self._forms.pop(uid, None)
@@ -145,7 +145,7 @@ class Session:
         response = self._send(create(get_path(kind, self.namespace), value | {"apiVersion": KINDS[kind].api_version}))
         if response.code < 300:
             metadata = response.body["metadata"]
-            self._placeholders.learn(kind, metadata)  # The next action may need its uid before a watch reports it.
+            self._placeholders.learn(kind, response.body)  # The next action may need its uid before a watch reports it.
             if value.get("status") and kind != "Node":  # Only a node keeps the status with which it is created.
                 pause()
                 self._send(merge(f"{get_path(kind, self.namespace, metadata['name'])}/status", {"status": value["status"]}))

@@ -20,7 +20,7 @@ def placeholders():
 
 def test_a_second_object_of_one_name_has_another_uid(placeholders):
     for uid in (FIRST, SECOND, FIRST):
-        placeholders.learn("Pod", {"name": "a", "uid": uid})
+        placeholders.learn("Pod", {"metadata": {"name": "a", "uid": uid}})
     form = placeholders.normalise("Pod", {"metadata": {"uid": SECOND, "ownerReferences": [{"uid": FIRST}]}})
     assert form["metadata"] == {"uid": "{uid Pod/a@2}", "ownerReferences": [{"uid": "{uid Pod/a}"}]}
     assert placeholders.fill("{uid Pod/a@2} {uid Pod/a} {uid Pod/b}") == f"{SECOND} {FIRST} {NO_UID}"
@@ -41,8 +41,10 @@ def test_a_deletion_has_the_step_in_which_it_was_asked_for(placeholders):
 
 
 def test_generated_names_and_hashes_are_hidden_wherever_they_stand(placeholders):
-    placeholders.learn("ReplicaSet", {"name": "web-5d4f8b7c9", "uid": FIRST, "labels": {"pod-template-hash": "5d4f8b7c9"}})
-    placeholders.learn("Pod", {"name": "job-x7k2p", "generateName": "job-", "uid": SECOND})
+    placeholders.learn(
+        "ReplicaSet", {"metadata": {"name": "web-5d4f8b7c9", "uid": FIRST, "labels": {"pod-template-hash": "5d4f8b7c9"}}}
+    )
+    placeholders.learn("Pod", {"metadata": {"name": "job-x7k2p", "generateName": "job-", "uid": SECOND}})
     value = {"metadata": {"name": "job-x7k2p", "namespace": "z017"}, "spec": {"nodeName": "z017-n1", "hash": "5d4f8b7c9"}}
     assert placeholders.normalise("Pod", value) == {
         "kind": "Pod",
@@ -62,3 +64,15 @@ def test_only_lists_without_an_order_are_sorted(placeholders):
 def test_no_token_reaches_a_recording(placeholders):
     form = placeholders.normalise("Secret", {"metadata": {}, "data": {"token": "ZXlK" * 100, "ca.crt": "eA=="}})
     assert form["data"] == {"token": CREDENTIAL, "ca.crt": "eA=="}
+
+
+def test_the_name_of_an_attachment_is_hidden_only_if_it_is_the_right_hash(placeholders):
+    # 1.34.3 has given this name to the attachment of the handle `disk` to the node n-1.
+    name = "csi-0a8d28c0fe7c78c862d39b34a83f6ed8ab0fc5ce3bca2623d7f0b0da7478dae2"
+    spec = {"attacher": "disk.example.com", "nodeName": "n-1"}
+    volume = {"metadata": {"name": "other", "uid": FIRST}, "spec": {"csi": {"volumeHandle": "disk"}}}
+    placeholders.learn("PersistentVolume", volume)
+    placeholders.learn("VolumeAttachment", {"metadata": {"name": name, "uid": SECOND}, "spec": spec})
+    forms = [placeholders.normalise("VolumeAttachment", {"metadata": {"name": actual}}) for actual in (name, "csi-0")]
+    assert [form["metadata"]["name"] for form in forms] == ["{attachment disk disk.example.com n-1}", "csi-0"]
+    assert Placeholders("z018").fill("{attachment disk disk.example.com n-1}") == name
