@@ -134,15 +134,17 @@ def _of_job(job: Object, write: Write) -> Iterator[Report]:
     yield from _of_pods(job, write)
     if write.resource != JOBS or write.before is None:
         return
-    for each in write.response.body["status"].get("conditions") or ():
-        if (condition(write.before, each["type"]) or {}).get("status", "False") == each["status"]:
+    for type_ in ("Suspended", "Complete", "Failed"):
+        # A user may have written a condition twice, or without a reason. The controller reads and updates only the first.
+        found = condition(write.response.body, type_)
+        if not found or (condition(write.before, type_) or {}).get("status", "False") == found["status"]:
             continue
-        if each["type"] == "Complete":
+        if type_ == "Complete":
             yield Report(job, "Completed", "Job completed")
-        elif each["type"] == "Failed":
-            yield Report(job, each["reason"], each["message"], WARNING)
-        elif each["type"] == "Suspended":
-            yield Report(job, each["reason"].removeprefix("Job"), each["message"])
+        elif type_ == "Failed":
+            yield Report(job, found.get("reason", ""), found.get("message", ""), WARNING)
+        else:
+            yield Report(job, found.get("reason", "").removeprefix("Job"), found.get("message", ""))
 
 
 DESCRIPTIONS: dict[str, tuple[Resource, Describe]] = {
