@@ -35,7 +35,7 @@ class Search:
         self._family = family
         self._branches = branches
         self._random = Random(f"{family} {seed}")
-        self._reads = Reads()
+        self.reads = Reads()
         self._choices = Choices(self._random)
         self._known: set[Goal] = set()
         self._holders: dict[Goal, list[Trial]] = {}
@@ -60,13 +60,13 @@ class Search:
             new = trial.goals.keys() - self._known
             # A new field is mostly read under a new outcome. Otherwise, ever fewer candidates are worth the second run.
             if number.bit_count() <= 1 or any(goal[0] == OUTCOME for goal in new):
-                self._reads.learn(trial.case)
+                self.reads.learn(trial.case)
             self._reverse(trial)
             self._consider(trial, choices)
 
     def _plan(self, experiment: Experiment) -> Draft:
         random = self._random
-        drafts = Drafts(Moves(experiment, random, self._reads, self._choices), random, self._writes)
+        drafts = Drafts(Moves(experiment, random, self.reads, self._choices), random, self._writes)
         if not self._holders or random.random() < FRESH_SHARE:
             return drafts.start(random.choice(MATERIALS[self._family].starts))
         goal = min(random.choices([*self._holders], k=RIVALS), key=self._rate_familiarity)

@@ -1,0 +1,220 @@
+"""The generator of the conformance corpus, and the loop that records its cases."""
+
+import os
+import subprocess
+import sys
+
+import msgspec
+import pytest
+from msgspec import structs
+
+from kubeproof.conformance.systems.kubernetes.corpus import files, reference
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Recording, Refuse
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
+from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
+from kubeproof.impl.apiserver.patches.merge import merge_patched
+from kubeproof.impl.client.controller import Watched
+from kubeproof.impl.controllers import role_aggregation
+from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
+from tools.corpus.branches import ROOT, Branches
+from tools.corpus.chance import FURTHER, HOSTILE, count_steady_steps
+from tools.corpus.experiment import repeat
+from tools.corpus.generation import generate
+from tools.corpus.goals import REFUSAL, TIMER
+from tools.corpus.isolation import is_apart
+from tools.corpus.loop import Loop
+from tools.corpus.material import MATERIALS, RELEASE
+from tools.corpus.reads import Reads
+from tools.corpus.recording import record_twice
+from tools.corpus.selection import reduce_trial
+from tools.corpus.slots import locate
+
+VERSION = RELEASE.git_version
+JOB = MATERIALS["job"].starts[0][0]
+PART, SUM = MATERIALS["roles"].starts[0]
+
+
+def make_case(family, *steps, name=""):
+    return Case(name, family, [*steps])
+
+
+def find_first(family, kind):
+    return [value for value in MATERIALS[family].starts[0] if value["kind"] == kind][-1]
+
+
+def generate_roles(folder, seed, hash_seed):
+    """Run the tool in a new process, since it must be the first to import the reference."""
+    options = ["--step", "generate", "--candidates", "30", "--seed", str(seed), "--folder", str(folder)]
+    environment = os.environ | {"PYTHONHASHSEED": str(hash_seed)}
+    subprocess.run([sys.executable, "-m", "tools.corpus", "roles", *options], cwd=ROOT, env=environment, check=True)
+    return Loop("roles", folder).read_cases()
+
+
+@pytest.fixture(scope="module")
+def generated(tmp_path_factory):
+    return generate_roles(tmp_path_factory.mktemp("corpus"), seed=1, hash_seed=1)
+
+
+@pytest.fixture
+def plant(monkeypatch):
+    """Replace parts of the controller that aggregates roles."""
+
+    def replace(**parts):
+        monkeypatch.setattr(reference, "ROLE_AGGREGATION", ROLE_AGGREGATION._replace(**parts))
+        reference.find_controllers.cache_clear()
+
+    yield replace
+    reference.find_controllers.cache_clear()
+
+
+def miss_changes(is_missed):
+    def find_keys(view, change):
+        return () if is_missed(change) else role_aggregation._aggregated(view, change)
+
+    return (Watched(CLUSTER_ROLES, find_keys),)
+
+
+def test_a_seed_determines_the_cases(generated, tmp_path):
+    assert generate_roles(tmp_path, seed=1, hash_seed=2) == generated
+
+
+@pytest.mark.parametrize(
+    "is_missed", [lambda change: not change.new, lambda change: change.old and change.new], ids=["deletions", "updates"]
+)
+def test_generated_cases_reveal_a_planted_mistake(generated, plant, is_missed):
+    right = [[*play(case, RELEASE)] for case in generated]
+
+    def count_differences():
+        return sum(bool(compare(case, seen, play(case, RELEASE))) for case, seen in zip(generated, right, strict=True))
+
+    assert count_differences() == 0
+    plant(watches=miss_changes(is_missed))
+    assert count_differences() > 0
+
+
+def test_a_planted_crash_is_found_and_reduced(plant):
+    plant(watches=miss_changes(lambda change: not change.value["metadata"]["labels"]["zzns"]))
+    crashes = generate("roles", 1, Branches(), candidates=25, count=1).crashes
+    assert sum(map(len, crashes["KeyError in test_corpus.py, <lambda>"].steps)) <= 2
+
+
+def test_a_reduced_case_keeps_its_goal_and_nothing_else():
+    job = merge_patched(
+        JOB, {"metadata": {"annotations": {"note": "x"}}, "spec": {"activeDeadlineSeconds": 22, "backoffLimit": 2}}
+    )
+    label = Patch("Job", "web", {"metadata": {"labels": {"app": "db"}}})
+    trial = repeat(make_case("job", [Create(job), Refuse("UPDATE.cronjobs")], [], [label], [Delete("Job", "web")]), Branches())
+    deadline = TIMER, "DELETE.pods", 4
+    reduced = reduce_trial(trial, [deadline], Branches())
+    assert deadline in reduced.goals
+    assert reduced.case.steps == [[Create(merge_patched(JOB, {"spec": {"activeDeadlineSeconds": 22}}))], []]
+
+
+def test_a_refusal_and_its_retry_are_goals():
+    trial = repeat(make_case("job", [Refuse("CREATE.pods"), Create(JOB)]), Branches())
+    assert {goal[1:] for goal in trial.goals if goal[0] == REFUSAL} == {("CREATE.pods",), ("CREATE.pods", "CREATE.pods")}
+
+
+def test_a_case_ends_before_a_tie_of_the_scheduler():
+    node, pod = MATERIALS["scheduler"].starts[0][::2]
+    twin = merge_patched(node, {"metadata": {"name": "zzns-n2", "labels": {"kubernetes.io/hostname": "zzns-n2"}}})
+    for nodes, steady in (([node], 2), ([node, twin], 1)):
+        trial = repeat(make_case("scheduler", [*map(Create, nodes)], [Create(pod)]), Branches())
+        assert count_steady_steps(trial, [HOSTILE, *FURTHER]) == steady
+
+
+def test_it_learns_of_an_absent_field_and_of_a_compared_value():
+    reads = Reads()
+    reads.learn(make_case("job", [Create(JOB)]))
+    assert ("Job", "spec", "activeDeadlineSeconds") in reads.paths["Job"]
+    assert "Indexed" in reads.constants[locate(("Job", "spec", "completionMode"))]
+
+
+def test_it_sets_no_field_of_a_later_release():
+    assert locate(("Pod", "spec", "schedulingGates"))
+    assert not locate(("Pod", "spec", "schedulingGroup"))
+
+
+@pytest.mark.parametrize("family", FAMILIES)
+def test_the_first_objects_are_valid_and_keep_to_their_case(family):
+    material = MATERIALS[family]
+    for objects in (*material.starts, *([value] for value in material.later)):
+        case = make_case(family, [*map(Create, objects)])
+        assert repeat(case, Branches()).case == case
+    assert all(any(ROOT.glob(f"impl/{pattern}.py")) for pattern in material.files)
+
+
+SPREAD = {"topologyKey": "topology.kubernetes.io/zone", "nodeAffinityPolicy": "Ignore"}
+
+
+@pytest.mark.parametrize(
+    ("family", "kind", "patch"),
+    [
+        ("scheduler", "Pod", {"spec": {"nodeSelector": None}}),
+        ("scheduler", "Pod", {"spec": {"nodeName": "n1"}}),
+        ("scheduler", "Pod", {"spec": {"topologySpreadConstraints": [SPREAD]}}),
+        ("scheduler", "Node", {"metadata": {"labels": {"topology.kubernetes.io/zone": "a"}}}),
+        ("nodes", "Node", {"metadata": {"labels": {"topology.kubernetes.io/region": None}}}),
+        ("daemonset", "DaemonSet", {"spec": {"template": {"spec": {"nodeSelector": None}}}}),
+        ("volumes", "PersistentVolume", {"spec": {"storageClassName": None}}),
+        ("volumes", "StorageClass", {"metadata": {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}),
+        ("roles", "ClusterRole", {"metadata": {"name": "view"}}),
+        ("roles", "ClusterRole", {"aggregationRule": {"clusterRoleSelectors": [{}]}}),
+    ],
+)
+def test_an_object_that_reaches_other_cases_is_not_apart(family, kind, patch):
+    value = find_first(family, kind)
+    assert is_apart(FAMILIES[family], value)
+    assert not is_apart(FAMILIES[family], merge_patched(value, patch))
+
+
+def test_a_patch_that_reaches_other_cases_is_omitted():
+    everything = Patch("ClusterRole", "zzns-sum", {"aggregationRule": {"clusterRoleSelectors": [{}]}})
+    assert repeat(make_case("roles", [Create(SUM)], [everything]), Branches()).case.steps == [[Create(SUM)], []]
+
+
+def record(case):
+    """Stand in for the real programs."""
+    return Recording(*structs.astuple(case), "zzns", [*USUAL_CLOCK[: len(case.steps)]], [*play(case, RELEASE)])
+
+
+def test_a_case_is_recorded_again_until_it_has_two_recordings():
+    case = make_case("roles", [Create(SUM)], name="late")
+    rounds = []
+
+    def record_one(cases):
+        rounds.append(len(cases))
+        return [record(cases[0]), *cases[1:]]
+
+    assert record_twice([case], record_one) == {"late": [record(case)] * 2}
+    assert rounds == [2, 1]
+
+
+def test_a_differing_case_joins_the_corpus_after_the_repair(plant, monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(files, "SHIPPED", tmp_path / "shipped")
+    creation, deletion = [Create(PART), Create(SUM)], [Delete("ClusterRole", "zzns-part1")]
+    plain = record(make_case("roles", creation, name="plain"))
+    revealing = record(make_case("roles", creation, deletion, [], name="revealing"))
+    plant(watches=miss_changes(lambda change: not change.new))
+    racing = [structs.replace(each, name="racing") for each in (revealing, record(make_case("roles", creation, deletion, [])))]
+    loop = Loop("roles", tmp_path)
+
+    recordings = {"plain": [plain] * 2, "revealing": [revealing] * 2, "racing": racing, "single": [plain]}
+    assert not loop.compare(recordings, VERSION, replaces_corpus=False)
+    assert not files.SHIPPED.exists()
+    output = capsys.readouterr().out
+    assert "ClusterRole rules differs in 1 case: revealing" in output
+    assert "kubectl delete clusterrole zzns-part1" in output
+    assert "Step 2" not in output
+    assert "1 agree with the reference, 1 differ" in output
+    assert "2 are dropped" in output
+
+    assert not loop.compare(recordings, VERSION, replaces_corpus=True)
+    assert not loop.compare_again()
+    assert [recording.name for recording in files.read_shipped("roles")] == ["plain"]
+
+    plant()
+    assert loop.compare_again()
+    assert msgspec.to_builtins([*files.read_shipped("roles")]) == msgspec.to_builtins([plain, revealing])
+    assert not (tmp_path / "differing/roles.jsonl").exists()
