@@ -24,7 +24,10 @@ REFUSAL_S = 4
 SPAN_MAX_S = 3600
 """No recording of a case takes longer, even on a busy machine."""
 Time = Annotated[float, Meta(ge=10**9, le=4 * 10**9)]
-Name = Annotated[str, Meta(pattern=r"^[^/?#%]+$")]
+Name = Annotated[str, Meta(pattern=r"^[\w{][\w.:~{} -]*\Z")]
+"""The name of an object, which may have placeholders. It becomes a part of a path, and of a printed command."""
+DELETE_OPTIONS = {"gracePeriodSeconds": "--grace-period", "propagationPolicy": "--cascade"}
+"""The options that a deletion may have, with their flags in kubectl."""
 
 
 class _Action(Struct, frozen=True, tag_field="do", omit_defaults=True, forbid_unknown_fields=True):
@@ -56,7 +59,11 @@ class Delete(_Action, frozen=True, tag="delete"):
 
     kind: str
     name: Name
-    options: Object = {}
+    options: dict[str, int | str] = {}
+
+    def __post_init__(self) -> None:
+        if not self.options.keys() <= DELETE_OPTIONS.keys():
+            raise ValueError(f"options: expected only {' and '.join(DELETE_OPTIONS)}")
 
 
 class Bind(_Action, frozen=True, tag="bind"):
@@ -80,7 +87,7 @@ class Refuse(_Action, frozen=True, tag="refuse"):
     It replaces an earlier refusal. One that `lasts` holds until the components are stopped.
     """
 
-    what: str
+    what: Annotated[str, Meta(pattern=r"^(CREATE|UPDATE|DELETE)(\.[a-z]+){1,2}\Z")]
     lasts: bool = False
 
 
@@ -92,7 +99,7 @@ Answer = int | list[int | str]
 class Case(Struct, frozen=True):
     """The actions of each step."""
 
-    name: str
+    name: Annotated[str, Meta(pattern=r"^[\w .:-]*\Z")]
     family: str
     steps: list[list[Action]]
 
@@ -137,7 +144,8 @@ class Observation(Struct, frozen=True, omit_defaults=True):
 class Recording(Case, frozen=True):
     """A case with what real programs have done. Each step has its moments and its observation."""
 
-    namespace: Annotated[str, Meta(pattern="^[a-z][a-z0-9]{3,15}$")]
+    namespace: Annotated[str, Meta(pattern=r"^(zzns|z[0-9]{3,15})\Z")]
+    """It is replaced wherever it stands in an object, so it must be no word."""
     clock: list[Moments]
     observations: list[Observation]
 
@@ -145,6 +153,9 @@ class Recording(Case, frozen=True):
         super().__post_init__()
         if [len(observation.answers) for observation in self.observations] != [*map(len, self.steps)]:
             raise ValueError("observations: expected one for each step, with an answer for each action")
+        prefixes = tuple(f"{kind}/" for kind in FAMILIES[self.family].kinds)
+        if not all(key.startswith(prefixes) for observation in self.observations for key in observation.changes):
+            raise ValueError(f"changes: expected keys that begin with {', '.join(prefixes)}")
         times = [time for moments in self.clock for time in (moments.start, moments.up, moments.end) if time]
         if len(self.clock) != len(self.steps) or times != sorted(times) or times[-1] - times[0] > SPAN_MAX_S:
             raise ValueError(f"clock: expected the times of each step, in their order and within {SPAN_MAX_S} seconds")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
@@ -42,13 +43,15 @@ class CaseMismatch(Mismatch):
 class CorpusChecker(ComparingChecker):
     """Runs each case on a new reference. `events` counts the cases that agree."""
 
-    def __init__(self, release: Release) -> None:
-        super().__init__(SAME_OUTCOMES, "the trace has no case")
+    def __init__(self, release: Release, limits: Limits) -> None:
+        super().__init__(SAME_OUTCOMES, "the trace has no case with an object")
         self.release = release
+        self._limits = limits
 
     def take(self, line: int, recording: Recording) -> None:
-        """Check one case. Raises Mismatch."""
+        """Check one case. Raises Mismatch and LimitReached."""
+        self._limits.check()  # A case takes as long as thousands of lines of other traces.
         if difference := compare_with_reference(recording, self.release):
             raise CaseMismatch(line, recording, difference)
-        self.has_compared = True
+        self.has_compared |= any(observation.changes for observation in recording.observations)
         self.events += 1

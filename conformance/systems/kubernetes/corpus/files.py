@@ -34,7 +34,7 @@ def write_shipped(family: str, recordings: Sequence[Recording], version: str) ->
 
 
 def read_shipped(family: str) -> Iterator[Recording]:
-    """Yield the recordings of a family. A user's file is read by checker.py instead, which says where it is invalid."""
+    """Yield the recordings of a family. A user's file is read by `LineReader` instead, which says where it is invalid."""
     decoder = msgspec.json.Decoder(Recording)
     with gzip.open(get_shipped_path(family)) as file:
         _header = next(file)

@@ -13,12 +13,12 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import m
 from kubeproof.impl.release import Release
 
 
-def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release) -> tuple[Reader, Checker]:
+def _open(path: str, blocks: Iterator[bytes], limits: Limits, release: Release) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
     from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
     from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecker
 
-    return LineReader(path, blocks, Recording, Header), CorpusChecker(release)
+    return LineReader(path, blocks, Recording, Header), CorpusChecker(release, limits)
 
 
 FORMATS = (make_answers_format("corpus", _open),)

@@ -42,6 +42,8 @@ HASH_LABELS = {
 }
 OMITTED = frozenset({"resourceVersion", "managedFields", "message"})
 """Versions count the writes of all cases. The managers of fields are the API server's work, and messages are for people."""
+USERS_MAPS = frozenset({"labels", "annotations", "data", "binaryData", "matchLabels", "nodeSelector", "selector"})
+"""Users choose the keys of these maps, so none is omitted."""
 OMITTED_ANNOTATION = "endpoints.kubernetes.io/last-change-trigger-time"
 DESCRIPTION = "kubernetes.io/description"
 """Of this annotation, it only matters whether it has a text."""
@@ -147,7 +149,10 @@ class Placeholders:
             case "uid":
                 return f"{{uid {self._uids[text]}}}" if text in self._uids else text
             case "time":
-                time = int(seconds(text))
+                try:
+                    time = int(seconds(text))
+                except ValueError:  # A user's text may only look like a time.
+                    return text
                 if time >= self.starts[0]:
                     return f"{{step {bisect_right(self.starts, time) - 1}}}"
                 return f"{{seconds ago {self.starts[0] - time}}}" if self.starts[0] - time < HISTORY_S else text
@@ -174,7 +179,8 @@ class Placeholders:
 
 def _tidy(value: Any, unordered: frozenset[str], name: str = "") -> Any:
     if type(value) is dict:
-        return {key: _tidy(child, unordered, key) for key, child in value.items() if key not in OMITTED and child is not None}
+        omitted = () if name in USERS_MAPS else OMITTED
+        return {key: _tidy(child, unordered, key) for key, child in value.items() if key not in omitted and child is not None}
     if type(value) is list:
         items = [_tidy(item, unordered) for item in value]
         return sorted(items, key=encode) if len(items) > 1 and name in unordered else items

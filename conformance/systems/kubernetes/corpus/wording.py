@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import (
     COLD_STEPS,
+    DELETE_OPTIONS,
     REFUSAL_S,
     STEP_S,
     Action,
@@ -21,8 +22,6 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
-
-_FLAGS = {"gracePeriodSeconds": "--grace-period", "propagationPolicy": "--cascade"}
 
 
 def describe_case(case: Case) -> Iterator[str]:
@@ -50,7 +49,7 @@ def describe_action(action: Action) -> str:
             patch = shlex.quote(encode(conceal(action.patch, kind=action.kind)))
             return f"kubectl patch {action.kind.lower()} {action.name}{subresource} --type merge -p {patch}"
         case Delete():
-            flags = [f"{_FLAGS.get(name, name)}={str(value).lower()}" for name, value in action.options.items()]
+            flags = [f"{DELETE_OPTIONS[name]}={str(value).lower()}" for name, value in action.options.items()]
             force = ["--force"] if action.options.get("gracePeriodSeconds") == 0 else []
             return " ".join(["kubectl delete", action.kind.lower(), action.name, "--wait=false", *flags, *force])
         case Bind():

@@ -76,3 +76,9 @@ def test_the_name_of_an_attachment_is_hidden_only_if_it_is_the_right_hash(placeh
     forms = [placeholders.normalise("VolumeAttachment", {"metadata": {"name": actual}}) for actual in (name, "csi-0")]
     assert [form["metadata"]["name"] for form in forms] == ["{attachment disk disk.example.com n-1}", "csi-0"]
     assert Placeholders("z018").fill("{attachment disk disk.example.com n-1}") == name
+
+
+def test_what_a_user_has_written_stays(placeholders):
+    data = {"message": "hello", "date": "2020-99-99T99:99:99Z"}
+    form = placeholders.normalise("ConfigMap", {"metadata": {"resourceVersion": "7"}, "data": data})
+    assert form == {"kind": "ConfigMap", "metadata": {}, "data": data}
