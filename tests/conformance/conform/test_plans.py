@@ -100,7 +100,7 @@ def test_generated_plans_run_side_by_side_unless_their_ports_would_collide(monke
     monkeypatch.setattr(Component, "find_plans", lambda _: ["written"])
     monkeypatch.setattr(Component, "find_further_plans", lambda _: ["a", "b", "c"])
     jobs = job.make_jobs(ComponentOptions(command=("true",)), Execution(Limits, ExitStack(), jobs=6), "scheduler")
-    written, *generated = [each.run(Limits()) for each in jobs]
+    written, *generated = [each.run(Limits()) for each in jobs if each.subject != "corpus"]
     assert [result.subject for result in generated] == ["a", "b", "c"]
     assert written.message == str(os.getpid())
     assert len({result.message for result in generated} - {written.message}) == processes
