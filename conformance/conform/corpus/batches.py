@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from math import ceil
+from math import ceil, sqrt
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
@@ -50,14 +50,22 @@ def can_share(one: str, other: str) -> bool:
     return CONCERNS[one].isdisjoint(FAMILIES[other].kinds) and CONCERNS[other].isdisjoint(FAMILIES[one].kinds)
 
 
-def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX) -> list[list[Case]]:
-    """Return the cases of each control plane, the longest first. Copies of a case get different ones."""
+def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX, *, isolates: bool = False) -> list[list[Case]]:
+    """Return the cases of each control plane, the longest first. Copies of a case get different ones.
+
+    With `isolates`, no two cases meet in both their first and their second batch. So a case that crashes a program is the only
+    one that loses both runs.
+    """
     copies = Counter[tuple[str, str]]()
     rounds = defaultdict[int, list[Case]](list)
     for case in cases:
         copies[case.family, case.name] += 1
         rounds[copies[case.family, case.name]].append(case)
-    batches = [batch for distinct in rounds.values() for group in _group(distinct) for batch in _split(group, cases_max)]
+    batches: list[list[Case]] = []
+    for copy, distinct in rounds.items():
+        for group in _group(distinct):
+            for part in _cut_square(group, into_rows=copy == 1) if isolates else [group]:
+                batches += _split(part, cases_max)
     return sorted(batches, key=lambda batch: -len(batch[0].steps))
 
 
@@ -72,6 +80,14 @@ def _group(cases: Sequence[Case]) -> list[list[Case]]:
         else:
             groups.append({family})
     return [[case for case in cases if case.family in group] for group in groups]
+
+
+def _cut_square(cases: list[Case], *, into_rows: bool) -> list[list[Case]]:
+    """Lay the cases out in a square, and return its rows or its columns."""
+    width = ceil(sqrt(len(cases)))
+    if into_rows:
+        return [cases[first : first + width] for first in range(0, len(cases), width)]
+    return [cases[first::width] for first in range(width)]
 
 
 def _split(cases: Sequence[Case], cases_max: int) -> Iterator[list[Case]]:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.components import add_flags
+from kubeproof.conformance.conform.components import DEFAULTS, add_flags
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.corpus.traffic import Server
 from kubeproof.conformance.conform.real.control_plane import Process
@@ -23,6 +23,8 @@ from kubeproof.impl.release import Release
 INDEXING = "daemonset-controller"
 """The taint eviction controller needs an index of pods that only others add (findings/generated-plans.md). This one has no other
 effect, since the cases of that family have no DaemonSets."""
+FORCED = ("--leader-elect=false", *(f"{flag}={DEFAULTS[flag]}" for flag in ("--kube-api-qps", "--kube-api-burst")))
+"""These override the user's flags. A program that waits for its rate limit looks calm, so its late writes would be blamed."""
 
 
 class Programs(NamedTuple):
@@ -47,7 +49,7 @@ class Programs(NamedTuple):
 
 
 def _complete(command: tuple[str, ...], components: list[str], flags: list[str]) -> Operator:
-    words = [*add_flags(command, components, read_minor(command), is_script=True), *flags, "--leader-elect=false"]
+    words = [*add_flags(command, components, read_minor(command), is_script=True), *flags, *FORCED]
     if file := find_configuration(command):
         return Operator((*words, "--config={configuration}"), (), (), configuration=adapt_configuration(file))
     return Operator((*words,), (), ())

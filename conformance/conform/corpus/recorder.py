@@ -15,7 +15,7 @@ from kubeproof.conformance.conform.corpus.batches import CASES_MAX, make_batches
 from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.real_server import start_real_server
 from kubeproof.conformance.conform.corpus.reference_server import start_reference_server
-from kubeproof.conformance.conform.corpus.stage import Stage, Unrecorded
+from kubeproof.conformance.conform.corpus.stage import Loss, Stage, Unrecorded
 from kubeproof.conformance.conform.corpus.traffic import Server, Traffic, list_kinds
 from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.conform.real.waiting import Inconclusive
@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S, Case, R
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.workers.processes import Processes
 
-__all__ = ["Unrecorded", "record_cases"]
+__all__ = ["Loss", "Unrecorded", "record_cases"]
 
 REAL_PLANES_PER_PROCESSOR = 2
 REFERENCE_PLANES_PER_PROCESSOR = 6
@@ -43,10 +43,11 @@ def record_cases(
     planes_max: int | None = None,
     cases_max: int = CASES_MAX,
     step_s: float = STEP_S,
+    isolates: bool = False,
 ) -> Iterator[Recording | Unrecorded]:
     """Yield what has become of each case, batch by batch. Raises InvalidInput, LimitReached and WorkerLost.
 
-    At most `planes_max` control planes run at a time, each with up to `cases_max` cases.
+    At most `planes_max` control planes run at a time, each with up to `cases_max` cases. For `isolates`, see `make_batches`.
     """
     if programs.reference is None:
         require_executables()
@@ -59,7 +60,7 @@ def record_cases(
 
     per_processor = REFERENCE_PLANES_PER_PROCESSOR if programs.reference else REAL_PLANES_PER_PROCESSOR
     workers = Processes(planes_max or per_processor * available_processors())
-    for results in workers.map_unordered(recorder.record, make_batches(cases, cases_max), check):
+    for results in workers.map_unordered(recorder.record, make_batches(cases, cases_max, isolates=isolates), check):
         yield from results
 
 
@@ -76,18 +77,19 @@ class _Recorder:
 
     def record(self, cases: list[Case]) -> list[Recording | Unrecorded]:
         """Run a batch on a new control plane."""
+        traffic = Traffic()
         try:
             with interrupt_on_signals(), ExitStack() as stack:
-                return self._run(cases, stack)
+                return self._run(cases, traffic, stack)
         except (Inconclusive, EtcdFailed) as problem:
-            return [Unrecorded(case, str(problem)) for case in cases]
+            loss = Loss.BATCH if traffic.last_watch else Loss.NO_START
+            return [Unrecorded(case, str(problem), loss) for case in cases]
         except KeyboardInterrupt:  # The pool has stopped this worker, and its programs have ended.
             sys.exit(1)
 
-    def _run(self, cases: list[Case], stack: ExitStack) -> list[Recording | Unrecorded]:
+    def _run(self, cases: list[Case], traffic: Traffic, stack: ExitStack) -> list[Recording | Unrecorded]:
         components = {component for case in cases for component in FAMILIES[case.family].components}
         commands = [*self._programs.list_commands(components)]
-        traffic = Traffic()
         with self._take_turn():
             server = stack.enter_context(self._start_server(cases, traffic))
             traffic.admit(cases, server.send)

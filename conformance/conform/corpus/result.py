@@ -3,7 +3,8 @@
 The API server is the reference's, as for plans. So users need no other program, and a difference can only be the component's.
 
 The corpus has the answers of one release. Another release, or other feature gates, may differ on purpose. Their differences are
-named, but lie outside the claim, unless the user asks for the comparison with `--release` or `--baseline`.
+named, but lie outside the claim, unless the user asks for the comparison: with `--baseline`, or by naming both the cases and a
+`--release`. In a survey, `--release` only chooses the cluster, as it does for the plans.
 """
 
 from __future__ import annotations
@@ -11,16 +12,17 @@ from __future__ import annotations
 import shlex
 import tempfile
 import time
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, build_replay_command
 from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.recorder import record_cases
-from kubeproof.conformance.conform.corpus.selection import is_custom, read_cases
-from kubeproof.conformance.conform.corpus.trial import REPETITIONS, Deviation, Record, Runs, Trial
+from kubeproof.conformance.conform.corpus.selection import CORPUS, is_custom, list_missing_families, read_cases
+from kubeproof.conformance.conform.corpus.trial import REPETITIONS, Deviation, Record, Runs, Trial, needs_program
 from kubeproof.conformance.conform.reference import is_modelled
 from kubeproof.conformance.conform.result import KIND
 from kubeproof.conformance.conform.versions import read_minor
@@ -56,7 +58,9 @@ from kubeproof.impl.release import Release
 
 RECORDED = Release.parse("1.34")
 """The release whose answers the corpus has."""
-SOME_CASES_AGREE = Agreement("some_cases_agree", "A release without recorded answers agrees with the reference in some cases.")
+SOME_CASES_AGREE = Agreement(
+    "some_cases_agree", "A release without recorded answers agrees in some cases in which it has to act."
+)
 UNTESTED = "the cases have no crashes, stale caches or changes of leader"
 
 
@@ -109,8 +113,9 @@ class _Check:
         minor = read_minor(subject.command)
         self._version = f"v1.{minor}" if minor else None
         self.choice = choose_release(options.release, [self._version])
-        is_recorded = is_modelled(RECORDED, f"{self._version}.", subject.command)
-        self._is_claimed = is_recorded or bool(options.release or selection.baseline)
+        is_recorded = self.choice.model is RECORDED and is_modelled(RECORDED, f"{self._version}.", subject.command)
+        is_demanded = bool(selection.baseline or (options.release and not subject.is_survey))
+        self._is_claimed = is_recorded or is_demanded
         cases = read_cases(selection.name, subject.component, limits)
         cases = [case for case in cases if case.family in selection.families or not selection.families]
         self._custom = sorted({case.family for case in cases if is_custom(case.family, subject.custom)})
@@ -127,8 +132,7 @@ class _Check:
         """Run the cases, and as many repetitions as the verdict needs."""
         try:
             self._trial.run(self._cases)
-            if self._is_claimed and any(runs.is_recorded for runs in self._trial):
-                self._trial.repeat()
+            self._trial.repeat([runs for runs in self._trial if not (runs.agrees if self._is_claimed else runs.is_recorded)])
             if self._selection.baseline:
                 self._baseline.run([runs.case for runs in self._trial if runs.failure] * REPETITIONS)
         except (LimitReached, WorkerLost) as reason:
@@ -146,13 +150,17 @@ class _Check:
         details.covered = f"{details.tested}; {UNTESTED}"
         if self._custom:
             details.notes.append(f"--custom-controller omits the cases of the families {', '.join(self._custom)}")
-        gaps = [*filter(None, [self._stop]), *self._list_unrecorded()]
+        is_whole_corpus = self._selection.name == CORPUS and not self._selection.families
+        if is_whole_corpus and (missing := list_missing_families(self._subject.component)):
+            details.notes.append(f"the corpus has no cases of the families {', '.join(missing)}")
+        if self._stop:
+            self.account.gaps.append(self._stop)
         if self._is_claimed:
             self.account.checked += [SAME_OUTCOMES.id] if compared else []
-            self.account.gaps += gaps
+            self.account.gaps += _explain_problems(runs for runs in self._trial if not (runs.agrees or runs.failure))
             self._account_for_differences()
         else:
-            self._name_differences(gaps)
+            self._name_differences()
 
     def state_claim(self) -> str:
         """Return what has held."""
@@ -169,27 +177,27 @@ class _Check:
         def progress(text: str) -> None:
             show_progress(f"{title}: {text}")
 
-        return lambda cases: record_cases(cases, programs, self._limits, progress, planes_max=self._options.jobs)
+        return partial(record_cases, programs=programs, limits=self._limits, progress=progress, planes_max=self._options.jobs)
 
-    def _list_unrecorded(self) -> Iterator[Gap]:
-        """Yield a gap for each reason why a case has no verdict for lack of a fair run."""
-        lacking = [runs for runs in self._trial if runs.problems and not (runs.agrees or runs.failure)]
-        for reason, count in Counter(runs.problems[-1] for runs in lacking).items():
-            yield Gap(GapKind.FAILED_WORK, f"{format_count(count, 'case')} could not be run: {reason}")
-
-    def _name_differences(self, gaps: Sequence[Gap]) -> None:
+    def _name_differences(self) -> None:
         """Account for a program whose release has no recorded answers."""
         reason = (
             f"the corpus has the answers of an unmodified Kubernetes {RECORDED} with its default features, so a difference "
-            f"of this program may be intended; with --release {self.choice.model}, each counts as a violation"
+            f"of this program may be intended; with `corpus --release {self.choice.model}`, each counts as a violation"
         )
         self.account.outside[SAME_OUTCOMES.id] = reason
         self.details.notes.insert(0, reason)
-        if any(runs.agrees for runs in self._trial):
+        lacking = [runs for runs in self._trial if not runs.is_recorded]
+        if any(runs.agrees and needs_program(runs.case, self.choice.model) for runs in self._trial):
             self.account.checked.append(SOME_CASES_AGREE.id)
-            self.details.notes += [gap.reason for gap in gaps]
+            # No release crashes on purpose. Other runs that are lacking could only have added to what agrees.
+            self.account.gaps += _explain_problems(runs for runs in lacking if runs.has_lost_batch)
+            self.details.notes += [gap.reason for gap in _explain_problems(runs for runs in lacking if not runs.has_lost_batch)]
         else:
-            self.account.gaps += gaps
+            self.account.gaps += _explain_problems(lacking)
+            if self.details.tests:
+                idle = f"{self._program} agrees with the reference in no case in which it has to act"
+                self.account.gaps.append(Gap(GapKind.UNCHECKED, idle))
         for deviations in _group_by_place([runs.deviations[0] for runs in self._trial if runs.deviations]):
             self._note_difference(deviations, "in one run")
 
@@ -212,7 +220,7 @@ class _Check:
             self.details.notes.append(f"only some runs have differed in {format_count(len(flaky), 'case')}, such as {flaky[0]}")
         if shared:
             self.account.outside[SAME_OUTCOMES.id] = "the baseline also violates it"
-            self.account.checked.append(NO_NEW_DIFFERENCE)
+            self.account.checked += [] if failures else [NO_NEW_DIFFERENCE]
         for deviations in _group_by_place(shared):
             self._note_difference(deviations, "in which the baseline differs, too")
         self.details.failed = len(failures)
@@ -228,7 +236,7 @@ class _Check:
         if not self._selection.baseline or baseline.is_recorded:
             return True
         if baseline.problems:  # Otherwise a limit has stopped the work, and has its gap.
-            gap = Gap(GapKind.FAILED_WORK, f"the baseline could not run a case that has failed: {baseline.problems[-1]}")
+            gap = Gap(GapKind.FAILED_WORK, f"the baseline could not run a case that has failed: {baseline.problems[-1].reason}")
             self.account.gaps += [] if gap in self.account.gaps else [gap]
         return False
 
@@ -282,6 +290,16 @@ class _Check:
             words += ["--baseline", shlex.join(self._selection.baseline)]
         options = Options(release=self._options.release)
         return build_replay_command(ComponentUnderTest(self._subject.component, self._subject.command), options, words)
+
+
+def _explain_problems(undecided: Iterable[Runs]) -> Iterator[Gap]:
+    """Yield a gap for each reason why some of these cases lack a fair run."""
+    names = defaultdict[str, list[str]](list)
+    for runs in undecided:
+        if runs.problems:
+            names[runs.problems[-1].reason].append(runs.case.name)
+    for reason, cases in names.items():
+        yield Gap(GapKind.FAILED_WORK, f"{format_count(len(cases), 'case')}, such as {cases[0]}, could not be run: {reason}")
 
 
 def _group_by_place(deviations: Sequence[Deviation]) -> list[list[Deviation]]:

@@ -31,6 +31,11 @@ def list_families(component: Component) -> list[str]:
     return [name for name, family in FAMILIES.items() if _is_for(family, component) and get_shipped_path(name).exists()]
 
 
+def list_missing_families(component: Component) -> list[str]:
+    """Return the families of a component that have no recordings."""
+    return [name for name, family in FAMILIES.items() if _is_for(family, component) and not get_shipped_path(name).exists()]
+
+
 def is_custom(family: str, custom: Collection[str]) -> bool:
     """Whether a family has a component that `--custom-controller` names."""
     names = {*custom, *(flag_name for name in custom for flag_name in find_flag_names(name))}

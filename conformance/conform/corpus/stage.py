@@ -12,6 +12,7 @@ import os
 import time
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
+from enum import Enum, auto
 from math import floor, inf
 from typing import NamedTuple
 
@@ -52,11 +53,23 @@ SHORTER_S = 3
 MINUTE_S = 60
 
 
+class Loss(Enum):
+    """Why a run of a case does not count."""
+
+    LATE = auto()
+    """The machine has not kept up with it."""
+    NO_START = auto()
+    """No component has begun to work."""
+    BATCH = auto()
+    """A program has exited or has not come to rest. Any case of the batch may be the cause."""
+
+
 class Unrecorded(NamedTuple):
     """A case that could not be run fairly. Another run may succeed."""
 
     case: Case
     reason: str
+    loss: Loss = Loss.LATE
 
 
 class Stage:
@@ -197,10 +210,12 @@ class Stage:
     def _find_end(self, tenant: Tenant) -> float:
         """Return the earliest time at which the current step of a case may end."""
         starts = self._starts[tenant]
+        # A longer delay spoils the case anyway. That of a program which never rests grows with each of its writes.
+        ready = tenant.ready + min(tenant.delay_s, DELAY_MAX_S)
         if not self.follows_minutes:
-            return max(starts[-1] + self._step_s, tenant.ready + tenant.delay_s + self._step_s - SHORTER_S)
+            return max(starts[-1] + self._step_s, ready + self._step_s - SHORTER_S)
         # CronJobs have no timer but the minute. So their steps make up for lost time, and keep their distance from it.
-        end = max(starts[0] + len(starts) * self._step_s, tenant.ready + tenant.delay_s + self._step_s / 2)
+        end = max(starts[0] + len(starts) * self._step_s, ready + self._step_s / 2)
         distance = (end + NEAR_END_S) % MINUTE_S
         return end if distance >= 2 * NEAR_END_S else end + 2 * NEAR_END_S - distance
 

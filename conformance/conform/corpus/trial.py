@@ -2,23 +2,33 @@
 
 A real program has races, so a single run that differs proves nothing. A case that has not agreed runs twice more, each time on
 another control plane. It agrees if any run does, and fails if none does and two differ in the same place.
+
+A case that crashes the program takes its whole batch with it. Those cases are repeated apart from each other, so that only the
+culprit stays without a verdict.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
-from kubeproof.conformance.conform.corpus.recorder import Unrecorded
+from kubeproof.conformance.conform.corpus.recorder import Loss, Unrecorded
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
-from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
+from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, play
 from kubeproof.impl.release import Release
 
 REPETITIONS = 2
-Record = Callable[[Sequence[Case]], Iterable[Recording | Unrecorded]]
-"""Runs cases on one program. A case that is given twice runs twice."""
+
+
+class Record(Protocol):
+    """`record_cases` for one program."""
+
+    def __call__(self, cases: Sequence[Case], /, *, isolates: bool) -> Iterable[Recording | Unrecorded]:
+        """Run cases. One that is given twice runs twice."""
 
 
 class Deviation(NamedTuple):
@@ -35,13 +45,17 @@ class Runs:
     case: Case
     agrees: bool = False
     deviations: list[Deviation] = field(default_factory=list)
-    problems: list[str] = field(default_factory=list)
-    """Why runs were not recorded."""
+    problems: list[Unrecorded] = field(default_factory=list)
 
     @property
     def is_recorded(self) -> bool:
         """Whether some run was compared."""
         return self.agrees or bool(self.deviations)
+
+    @property
+    def has_lost_batch(self) -> bool:
+        """Whether the program has exited, or has not come to rest, in some run."""
+        return any(problem.loss is Loss.BATCH for problem in self.problems)
 
     @property
     def failure(self) -> Deviation | None:
@@ -51,8 +65,11 @@ class Runs:
         return None if self.agrees else next(recurring, None)
 
     def explains(self, difference: Difference) -> bool:
-        """Whether a run has this difference, too, or has left the reference before it, so that it says nothing about it."""
-        return any(own.place == difference.place or own.step < difference.step for _recording, own in self.deviations)
+        """Whether a run has this difference, too, or all have left the reference before it, and so say nothing about it."""
+        own = [deviation.difference for deviation in self.deviations]
+        if any(first.place == difference.place and first.step <= difference.step for first in own):
+            return True
+        return bool(own) and not self.agrees and all(first.step < difference.step for first in own)
 
 
 class Trial:
@@ -70,18 +87,35 @@ class Trial:
         """Return the runs of a case, which may be none."""
         return self.runs.get((case.family, case.name)) or Runs(case)
 
-    def run(self, cases: Sequence[Case]) -> None:
+    def run(self, cases: Sequence[Case], *, isolates: bool = False) -> None:
         """Run each case once more."""
-        for result in self._record(cases) if cases else ():
+        for result in self._record(cases, isolates=isolates) if cases else ():
             case = result.case if isinstance(result, Unrecorded) else Case(result.name, result.family, result.steps)
             runs = self.runs.setdefault((case.family, case.name), Runs(case))
             if isinstance(result, Unrecorded):
-                runs.problems.append(result.reason)
+                runs.problems.append(result)
             elif difference := compare_with_reference(result, self._release):
                 runs.deviations.append(Deviation(result, difference))
             else:
                 runs.agrees = True
 
-    def repeat(self) -> None:
-        """Run the cases again that have not agreed."""
-        self.run([runs.case for runs in self if not runs.agrees] * REPETITIONS)
+    def repeat(self, pending: Sequence[Runs]) -> None:
+        """Run some cases again, unless the program has never started."""
+        if all(not runs.is_recorded and runs.problems[-1].loss is Loss.NO_START for runs in self):
+            return
+        suspects = [runs.case for runs in pending if runs.has_lost_batch]
+        self.run([runs.case for runs in pending if not runs.has_lost_batch] * REPETITIONS)
+        self.run(suspects * REPETITIONS, isolates=True)
+
+
+def needs_program(case: Case, release: Release) -> bool:
+    """Whether a program that does nothing would differ from the reference in a case."""
+    family = FAMILIES[case.family]
+    idle = ReferenceRun(family._replace(components=family.controllers if family.has_scheduler else ()), release)
+    observations = []
+    for actions in case.steps:
+        idle.begin()
+        for action in actions:
+            idle.perform(action)
+        observations.append(idle.finish())
+    return compare(case, play(case, release), observations) is not None

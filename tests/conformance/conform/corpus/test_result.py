@@ -11,26 +11,31 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.conform.component.job import make_jobs
 from kubeproof.conformance.commands.conform.component.options import ComponentOptions
+from kubeproof.conformance.conform.components import Component
+from kubeproof.conformance.conform.corpus.batches import make_batches
 from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files
-from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
-from tests.conformance.conform.corpus.cases import make_case, write_program
+from tests.conformance.conform.corpus.cases import CONTAINERS, create, make_case, write_program
 
 result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)
 recorder = pytest.importorskip("kubeproof.conformance.conform.corpus.recorder", exc_type=ImportError)
 
 SHIPPED = files.SHIPPED
 CASES = [make_case("a", steps=2), make_case("b"), make_case("c", "deployment")]
-AGREES, LATE, LIMIT = "agrees", "late", "limit"
+AGREES, LATE, LIMIT, CRASH, NO_START = "agrees", "late", "limit", "crash", "no start"
+LOSSES = {LATE: recorder.Loss.LATE, CRASH: recorder.Loss.BATCH, NO_START: recorder.Loss.NO_START}
 
 
 def record(case, field=AGREES, release=result.RECORDED):
-    """Return the reference's run, in which a field of the workload's status is 7."""
+    """Return the reference's run, in which a field of the workload's status is 7. After `Event `, the last step has that."""
     observations = [*play(case, release)]
-    if field != AGREES:
+    if field.startswith("Event "):
+        observations[-1].events.append(field.removeprefix("Event "))
+    elif field != AGREES:
         observations[0].changes[f"{case.steps[0][0].kind}/web"]["status"][field] = 7
     return Recording(case.name, case.family, case.steps, "zzns", [*USUAL_CLOCK[: len(case.steps)]], observations)
 
@@ -59,8 +64,8 @@ def conform(monkeypatch):
                 counts[programs, case.name] += 1
                 if outcome == LIMIT:
                     raise LimitReached("time limit of 1 s reached")
-                if outcome == LATE:
-                    yield recorder.Unrecorded(case, "the machine was busy")
+                if outcome in LOSSES:
+                    yield recorder.Unrecorded(case, outcome, LOSSES[outcome])
                 else:
                     yield record(case, outcome, programs.reference)
 
@@ -82,8 +87,10 @@ def conform(monkeypatch):
         (["replicas"], "violated", "case a: step 0: ReplicaSet/web status.replicas: kube-controller-manager has 7, but the"),
         (["replicas", "replicas", AGREES], "holds", "in 3 cases"),
         (["replicas", "readyReplicas", "availableReplicas"], "unknown", "another place in 1 case, such as a"),
-        (["replicas", LATE], "unknown", "1 case could not be run: the machine was busy"),
-        ([LATE], "unknown", "1 case could not be run"),
+        (["replicas", LATE], "unknown", "1 case, such as a, could not be run: late"),
+        ([LATE], "unknown", "could not be run"),
+        ([CRASH], "unknown", "could not be run: crash"),
+        ([CRASH, CRASH, AGREES], "holds", "in 3 cases"),
         ([LATE, AGREES], "holds", "in 3 cases"),
         ([LATE, "replicas"], "violated", "case a"),
         (["replicas", LIMIT], "unknown", "time limit of 1 s reached"),
@@ -113,7 +120,19 @@ def test_a_baseline_excuses_only_its_own_differences(conform):
     assert conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": [LATE]})["verdict"] == "unknown"
 
 
-def test_an_accepted_difference_hides_no_other(conform, tmp_path):
+def test_a_race_of_the_baseline_excuses_no_later_difference(conform):
+    late = ["Event Pod Warning Preempted"]
+    assert conform("corpus --baseline ./old -- ./fork", a=late, baseline={"a": ["replicas"]})["verdict"] == "holds"
+    assert conform("corpus --baseline ./old -- ./fork", a=late, baseline={"a": ["replicas", AGREES]})["verdict"] == "violated"
+
+
+def test_an_accepted_event_hides_no_other(conform):
+    conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["Event Pod Warning Preempted"])
+    assert conform("corpus --accepted known.toml -- ./fork", a=["Event Pod Warning Preempted"])["verdict"] == "holds"
+    assert conform("corpus --accepted known.toml -- ./fork", a=["Event Pod Normal Scheduled"])["verdict"] == "violated"
+
+
+def test_an_accepted_difference_hides_none_of_another_case(conform, tmp_path):
     assert conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["replicas"])["verdict"] == "violated"
     assert "same_outcomes: replicaset ReplicaSet status.replicas" in (tmp_path / "known.toml").read_text()
     assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
@@ -130,8 +149,50 @@ def test_a_release_without_answers_gets_no_alarm_unless_the_user_asks(conform, c
     assert conform(f"corpus --release 1.34 -- {command}", a=["replicas"])["verdict"] == "violated"
 
 
-def test_a_program_that_agrees_in_no_case_does_not_pass(conform):
-    assert conform("corpus --family deployment -- ./newer", c=["replicas"])["verdict"] == "unknown"
+@pytest.mark.parametrize(("program", "release"), [("./newer", "1.35"), ("./fork", "1.36")])
+def test_the_release_of_a_survey_asks_for_no_comparison(conform, monkeypatch, program, release):
+    monkeypatch.setattr(Component, "find_plans", lambda _: {})
+    monkeypatch.setattr(Component, "find_further_plans", lambda _: {})
+    assert conform(f"--release {release} -- {program}", a=["replicas"])["properties"] == {"some_cases_agree": "holds"}
+
+
+@pytest.mark.parametrize(
+    ("runs", "verdict"), [([LIMIT], "unknown"), ([CRASH], "unknown"), ([CRASH, AGREES], "holds"), ([NO_START], "holds")]
+)
+def test_a_limit_or_a_crash_is_no_pass_in_any_release(conform, runs, verdict):
+    assert conform("corpus -- ./newer", b=runs)["verdict"] == verdict
+
+
+def test_a_program_that_agrees_only_where_it_has_nothing_to_do_does_not_pass(conform):
+    idle = Case("idle", "deployment", [[create("Pod", "a", spec={"containers": CONTAINERS})]])
+    files.write_shipped("deployment", [record(idle), record(CASES[2])], "v1.34.3")
+    found = conform("corpus --family deployment -- ./newer", c=["replicas"])
+    assert found["verdict"] == "unknown"
+    assert "in no case in which it has to act" in found["message"]
+
+
+@pytest.mark.parametrize(("first", "verdict"), [(LATE, "holds"), (CRASH, "holds"), (NO_START, "unknown")])
+@pytest.mark.parametrize("program", ["./fork", "./newer"])
+def test_a_single_case_is_repeated_unless_the_program_has_not_started(conform, program, first, verdict):
+    assert conform(f"corpus --family deployment -- {program}", c=[first, AGREES])["verdict"] == verdict
+
+
+def test_a_family_without_recordings_is_named(conform):
+    assert "the corpus has no cases of the families job, cronjob" in conform("corpus -- ./fork")["notes"][0]
+
+
+def test_a_case_that_crashes_the_program_is_the_only_one_without_a_verdict():
+    cases = [make_case(f"case-{number}") for number in range(11)]
+
+    def record_batches(cases, *, isolates):
+        for batch in make_batches(cases, isolates=isolates):
+            has_crashed = "case-5" in [case.name for case in batch]
+            yield from (recorder.Unrecorded(case, CRASH, LOSSES[CRASH]) if has_crashed else record(case) for case in batch)
+
+    trial = result.Trial(record_batches, result.RECORDED)
+    trial.run(cases)
+    trial.repeat([*trial])
+    assert [runs.case.name for runs in trial if not runs.agrees] == ["case-5"]
 
 
 @pytest.mark.parametrize("option", ["--family replicaset", "--custom-controller deployment-controller"])
