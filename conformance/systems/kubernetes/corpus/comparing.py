@@ -56,7 +56,10 @@ def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observat
                 (kind, "(new objects)", one.created.get(kind, 0), other.created.get(kind, 0))
                 for kind in one.created | other.created
             ),
-            ("the new Events", "", one.events, other.events),
+            *(
+                ("Event", event, *(Described("one") if event in run.events else None for run in (one, other)))
+                for event in sorted({*one.events, *other.events})
+            ),
             *(_pair_times(one, other) if _is_punctual(case, step) else ()),
         ]
         for subject, name, first, second in pairs:

@@ -70,7 +70,7 @@ def in_second_step(edit):
         (lambda seen: seen["changes"].pop("Pod/web-~2"), "Pod/web-~2: the recording has nothing, but"),
         (lambda seen: seen.update(answers=[409]), "action 1 answer: the recording has 409, but"),
         (lambda seen: seen["created"].update(Pod=2), "Pod (new objects): the recording has 2, but"),
-        (lambda seen: seen.update(events=["Job Normal Completed"]), 'the new Events: the recording has ["Job Normal Completed"]'),
+        (lambda seen: seen.update(events=["Job Normal Completed"]), "Event Job Normal Completed: the recording has one, but"),
         (lambda seen: seen["last_writes"].update(Pod=1), "Pod (second of the last write): the recording has 1"),
     ],
 )
