@@ -3,4 +3,4 @@ system: scripted
 options: {script: lingering-namespace}
 expected: holds
 distinct:
-  - {size: {}, states: 28, since: 1.34}
+  - {size: {}, states: 29, since: 1.34}

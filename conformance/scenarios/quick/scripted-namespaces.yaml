@@ -4,4 +4,4 @@ system: scripted
 options: {script: namespaces, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 191, since: 1.34}
+  - {size: {}, states: 371, since: 1.34}

@@ -11,6 +11,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
+from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import autoscalers
@@ -39,6 +40,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     together,
 )
 from kubeproof.impl.client.requests import AUTOSCALERS, PODS, REPLICA_SETS, Resource
+from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
@@ -151,6 +153,7 @@ def autoscaling_walk() -> Script:
         setup += [
             pod(name, {} if name == "other" else WEB, nodeName="a", **(as_a_whole if name in ("d", "e", "f") else by_containers)),
             report(name),
+            patch(PODS, name, status={"startTime": timestamp(BEGIN)}),  # The CPU of a pod that has not started is ignored.
             _set_load("cpu=50m" if name in names else "cpu=900m", PODS, name),
         ]
     source = {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": 50}}
