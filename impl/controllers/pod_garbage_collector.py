@@ -29,11 +29,14 @@ Missing = tuple[tuple[str, float], ...]
 def pod_garbage_collector(options: Options, fixes: Fixes = NO_FIXES) -> Controller:
     """The controller that looks at all pods periodically."""
     watches = tuple([Watched(each, no_keys) for each in (PODS, NODES)])
-    reconcile = partial(_reconcile, options.terminated_pod_gc_threshold, fixes)
+    # A threshold of 0 or less turns the collection of ended pods off (gc).
+    threshold = options.terminated_pod_gc_threshold if options.terminated_pod_gc_threshold > 0 else None
+    reconcile = partial(collect_pods, threshold, fixes)
     return Controller("pod-garbage-collector", watches, reconcile, ("pods",))
 
 
-def _reconcile(threshold: int, fixes: Fixes, view: View, missing: Missing | None, _key: str, now: float) -> Step:
+def collect_pods(threshold: int | None, fixes: Fixes, view: View, missing: Missing | None, _key: str, now: float) -> Step:
+    """Make one pass. `threshold` is the number of ended pods that may stay, or None if all may."""
     pods = view.all(PODS)
     for pod in (*_surplus(pods, threshold), *_stuck(view, pods)):
         yield from _remove(view.release, fixes, pod, now)
@@ -47,8 +50,10 @@ def _reconcile(threshold: int, fixes: Fixes, view: View, missing: Missing | None
     return Next(tuple(sorted(since.items())), PERIOD_S)
 
 
-def _surplus(pods: list[Object], threshold: int) -> list[Object]:
+def _surplus(pods: list[Object], threshold: int | None) -> list[Object]:
     """The first pods that have ended, if there are more than the threshold."""
+    if threshold is None:
+        return []
     over = [each for each in pods if has_ended(each)]
     return sorted(over, key=_rank)[: max(0, len(over) - threshold)]
 

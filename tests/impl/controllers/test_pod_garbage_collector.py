@@ -47,6 +47,12 @@ def test_surplus_and_stuck_pods_are_removed(cached, writes):
     assert sync(CONTROLLER, *cached).writes == writes
 
 
+@pytest.mark.parametrize("threshold", [0, -1])
+def test_without_a_positive_threshold_all_ended_pods_stay(threshold):
+    controller = pod_garbage_collector(DEFAULT._replace(terminated_pod_gc_threshold=threshold))
+    assert sync(controller, make_pod(state="failed"), make_node()).writes == []
+
+
 @pytest.mark.parametrize(("missing_s", "nodes", "is_removed"), [(39, [], False), (40, [], True), (40, [make_node()], False)])
 def test_a_missing_node_is_read_after_a_quarantine(missing_s, nodes, is_removed):
     done = sync(CONTROLLER, make_pod(), memory=(("node", NOW - missing_s),), stored=[make_pod(), *nodes])

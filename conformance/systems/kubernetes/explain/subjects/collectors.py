@@ -14,18 +14,18 @@ from kubeproof.conformance.systems.kubernetes.explain.subjects.owners import lis
 from kubeproof.impl.client.requests import NODES, PODS, delete_by_name
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.fixes import NO_FIXES
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.kinds import BY_NAME, STORED
 from kubeproof.impl.controllers.options import DEFAULT
-from kubeproof.impl.controllers.pod_garbage_collector import pod_garbage_collector
+from kubeproof.impl.controllers.pod_garbage_collector import collect_pods, pod_garbage_collector
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction
+from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction, tolerance_s
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
 GARBAGE_COLLECTOR = garbage_collector(AS_RELEASED)
 TAINT_EVICTION = taint_eviction(AS_RELEASED)
-POD_COLLECTOR = pod_garbage_collector(DEFAULT._replace(terminated_pod_gc_threshold=0))
-"""Logs do not show --terminated-pod-gc-threshold, so any pod that has ended may go."""
+POD_COLLECTOR = pod_garbage_collector(DEFAULT)
 
 
 def _find_items(call: Call, store: Store) -> Iterator[Item]:
@@ -51,7 +51,8 @@ def _start_pod_collector(attempt: Attempt) -> Steps:
     node = Key("", pod["spec"].get("nodeName", "") if pod else "")
     view.put(PODS, attempt.key, pod)
     view.put(NODES, node, attempt.view.get(NODES, node))
-    return POD_COLLECTOR.reconcile(view, ((node.name, 0),), "pods", attempt.now)
+    # Logs do not show --terminated-pod-gc-threshold, so any pod that has ended may go.
+    return collect_pods(0, NO_FIXES, view, ((node.name, 0),), "pods", attempt.now)
 
 
 def _start_eviction(attempt: Attempt) -> Steps:
@@ -59,9 +60,27 @@ def _start_eviction(attempt: Attempt) -> Steps:
     if _resumes_eviction(attempt):
         yield delete_by_name(PODS.path(*attempt.key))
     elif attempt.calls:
-        yield from attempt.reconcile(TAINT_EVICTION, Timer(attempt.now))
+        yield from attempt.reconcile(TAINT_EVICTION, Timer(attempt.now) if _may_have_timer(attempt) else None)
     elif (pod := attempt.view.get(PODS, attempt.key)) and not is_deleted(pod):
         yield from attempt.reconcile(TAINT_EVICTION)
+
+
+def _may_have_timer(attempt: Attempt) -> bool:
+    """Whether a timer may run for the pod. It outlasts the pod's node, but only if that was removed with such a taint."""
+    view = attempt.view
+    pod = view.get(PODS, attempt.key)
+    node = Key("", pod["spec"].get("nodeName", "") if pod else "")
+    if pod is None or not node.name:
+        return False
+    if view.get(NODES, node):
+        return True  # The reference reads its taints.
+    versions = [version for version in view.store.list_versions(NODES, node) if version.began < attempt.now]
+    last = next((version for version in reversed(versions) if version.value or version.lack), None)
+    if last and last.value and not last.lack:
+        return tolerance_s(pod, last.value) is not None
+    if last or not view.store.has_start(""):
+        view.note_lack(f"the logs lack the last taints of nodes {node.name}")
+    return False
 
 
 def _resumes_eviction(attempt: Attempt) -> bool:

@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writ
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, nth_pod, pod, report, workload
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, delete, patch
 from kubeproof.impl.client.requests import DAEMON_SETS, ENDPOINTS, JOBS, NODES, PODS, SERVICES
@@ -204,6 +205,21 @@ def test_a_sweep_of_evictions_may_outlast_its_taint(pause_s, is_explained):
         call.began += number * pause_s
         call.ended += number * pause_s
     calls.insert(calls.index(tainting) + 1, removal)
+    assert (explain("taint-eviction-controller", calls).deviations == []) is is_explained
+
+
+@pytest.mark.parametrize(("effect", "is_explained"), [("NoExecute", True), ("NoSchedule", False)])
+def test_only_a_timer_that_a_taint_has_started_outlasts_its_node(effect, is_explained):
+    toleration = {"operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 200}
+    setup = [ACCOUNT, node("a"), pod("web", {}, nodeName="a", tolerations=[toleration])]
+    tainting = patch(NODES, "a", spec={"taints": [{"key": "broken", "effect": "NoExecute"}]})
+    actions = [tainting, Wait(1), delete(NODES, "a"), Wait(200)]
+    calls = deepcopy(record_calls(Script((), setup, actions, [taint_eviction(AS_RELEASED)])))
+    assert (calls[-1].method, calls[-1].resource) == ("DELETE", PODS)
+    for call in calls:
+        if call.resource == NODES:
+            for taint in at(call.response, "spec", "taints") or ():
+                taint["effect"] = effect
     assert (explain("taint-eviction-controller", calls).deviations == []) is is_explained
 
 
