@@ -334,7 +334,8 @@ class Behaviour(Enum):
     )
     JOB_OWNERS_VERIFIED = Row(
         Release.V1_37,
-        "A CronJob's Jobs name its kind and uid. Otherwise it counts and deletes the Jobs of any owner that has its name.",
+        "A CronJob's Jobs name its kind and uid. Otherwise it counts and deletes the Jobs of any owner that has its name."
+        " That flaw is confirmed for 1.34. The fix is assumed for 1.37, whose draft release notes list it.",
         "k/k#133313",
     )
     NODE_LEASES_CONFIRMED = Row(

@@ -1,4 +1,4 @@
-"""Before 1.37, the real CronJob controller takes the Jobs of any owner that has the name of a CronJob for its own."""
+"""The real CronJob controller of 1.34 takes the Jobs of any owner that has the name of a CronJob for its own."""
 
 from datetime import UTC, datetime
 
