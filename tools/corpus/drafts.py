@@ -88,7 +88,7 @@ class Drafts:
         draft, cold = self._copy(steps), COLD_STEPS[1]
         if len(draft) > cold:
             return draft
-        last = draft.pop() if len(draft) > 1 else [self._draw_move()]
+        last: list[Task] = draft.pop() if len(draft) > 1 else [self._draw_move()]
         return [*draft, *([] for _ in range(cold - len(draft))), last]
 
     def _extend(self, draft: Draft) -> Draft:
