@@ -99,11 +99,12 @@ def _is_punctual(case: Case, step: int) -> bool:
     return not any(isinstance(action, Refuse) for actions in case.steps[since : step + 1] for action in actions)
 
 
-def _pair_times(expected: Observation, seen: Observation) -> Iterator[tuple[str, str, float, float]]:
+def _pair_times(expected: Observation, seen: Observation) -> Iterator[tuple[str, str, float, float | None]]:
     """Yield the kinds whose last write has come too early or too late. A write that leaves no trace may be missing."""
-    for kind in sorted(expected.last_writes.keys() & seen.last_writes.keys()):
-        ours, theirs = expected.last_writes[kind], seen.last_writes[kind]
-        if not ours - EARLY_S <= theirs <= ours + LATE_S:
+    written = seen.last_writes.keys() | {_NAME.sub("", key) for key in seen.changes}
+    for kind in sorted(expected.last_writes.keys() & written):
+        ours, theirs = expected.last_writes[kind], seen.last_writes.get(kind)
+        if theirs is None or not ours - EARLY_S <= theirs <= ours + LATE_S:
             yield kind, "(second of the last write)", ours, theirs
 
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 from copy import deepcopy
+from unittest.mock import Mock
 
+import msgspec
 import pytest
 
 from kubeproof.conformance.check import check_file
@@ -12,6 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.corpus import reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Bind, Case, Create, Delete, Evict, Patch, Recording, Refuse
+from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecker
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, Chance, name_write, play
@@ -72,6 +75,7 @@ def in_second_step(edit):
         (lambda seen: seen["created"].update(Pod=2), "Pod (new objects): the recording has 2, but"),
         (lambda seen: seen.update(events=["Job Normal Completed"]), "Event Job Normal Completed: the recording has one, but"),
         (lambda seen: seen["last_writes"].update(Pod=1), "Pod (second of the last write): the recording has 1"),
+        (lambda seen: seen.pop("last_writes"), "Job (second of the last write): the recording has nothing"),
     ],
 )
 def test_a_difference_names_its_case_its_step_and_both_values(tmp_path, recorded, edit, words):
@@ -82,6 +86,22 @@ def test_a_difference_names_its_case_its_step_and_both_values(tmp_path, recorded
 
 def test_a_busy_machine_may_delay_a_write(tmp_path, recorded):
     assert check(tmp_path, recorded, in_second_step(lambda seen: seen["last_writes"].update(Pod=14))).verdict is Verdict.HOLDS
+
+
+def test_a_case_without_objects_is_no_pass(tmp_path, recorded):
+    result = check(tmp_path, recorded, lambda recording: recording.update(steps=[[], [], []], observations=[{}, {}, {}]))
+    assert result.verdict is not Verdict.HOLDS
+    assert "no case with an object" in result.message
+
+
+def test_a_limit_is_checked_before_each_case(recorded):
+    checker = CorpusChecker(RELEASE, Mock(check=Mock(side_effect=TimeoutError)))
+    with pytest.raises(TimeoutError):
+        checker.take(2, msgspec.convert(recorded[1], Recording))
+
+
+def act_in_second_step(**action):
+    return lambda recording: recording["steps"][1].__setitem__(0, action)
 
 
 def test_a_reference_that_does_not_come_to_rest_differs(tmp_path, recorded, monkeypatch):
@@ -101,7 +121,13 @@ def test_a_reference_that_does_not_come_to_rest_differs(tmp_path, recorded, monk
         (lambda recording: recording["observations"].pop(), "observations: expected one for each step"),
         (lambda recording: recording["clock"].reverse(), "clock: expected the times of each step"),
         (lambda recording: recording["clock"][2].update(end=3e9), "clock: expected the times of each step"),
-        (lambda recording: recording.update(namespace=""), "namespace"),
+        (lambda recording: recording.update(namespace="name"), "namespace"),
+        (lambda recording: recording.update(name="two\nlines"), "name"),
+        (lambda recording: recording["steps"][1][0].update(name=".."), "name"),
+        (lambda recording: recording["steps"][1][0].update(name="a; reboot"), "name"),
+        (act_in_second_step(do="refuse", what="create pods"), "what"),
+        (act_in_second_step(do="delete", kind="Job", name="web", options={"path": 1}), "options: expected only"),
+        (in_second_step(lambda seen: seen["changes"].update(web={})), "changes: expected keys that begin with Job/, Pod/"),
     ],
 )
 def test_an_invalid_recording_gets_one_line(tmp_path, recorded, edit, words):
