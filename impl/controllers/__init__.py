@@ -45,16 +45,17 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
   pods that it has deleted, whereas a real Job or DaemonSet controller counts any deletion. For creations it counts, as
   Kubernetes does.
 - All controllers except those of workloads and load balancers wait until their cache contains their own writes.
-- A StatefulSet retries a conflict only in its next sync. A Deployment with the strategy `Recreate` resumes whenever an old pod
-  ends.
-- A new schedule of a CronJob applies immediately, and CronJobs use the time zones of your machine.
+- A StatefulSet retries a conflict on a pod only in its next sync. A Deployment with the strategy `Recreate` resumes whenever an
+  old pod ends.
+- CronJobs use the time zones of your machine.
 - A Job counts any number of finished pods at once, whereas Kubernetes counts at most 500. A real write that differs for that
   reason is undecided.
 - If two pods have the same ordinal, such as `web-1` and `web-01`, a StatefulSet observes only one of them. A real write that
   differs for that reason is undecided, and in `conform` so are the rules about that StatefulSet.
-- The annotation `deprecated.deployment.rollback.to` causes no Event, and a value that is not a revision is not rejected.
-- HPAs ignore metric selectors, and do not notice pods that their targets share. There is no metrics API. In a trace, a
-  condition that reports a failed read is undecided, for HPAs and for namespaces.
+- The annotation `deprecated.deployment.rollback.to` causes no Event.
+- HPAs ignore metric selectors, and do not notice pods that different targets share. There is no metrics API, so a sample has no
+  age, and the CPU usage of a pod counts as soon as that is ready. In a trace, a condition that reports a failed read is
+  undecided, for HPAs and for namespaces.
 - The hints of `topology-mode: Auto` follow the current CPUs of the nodes. Kubernetes counts these CPUs only when a node joins,
   leaves, moves or changes its readiness. So in a trace, a difference in hints is undecided.
 - The annotation `last-change-trigger-time` is neither computed nor compared.
@@ -69,7 +70,7 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
 
 The reference lacks these bugs of Kubernetes, which findings/ describes:
 
-- The EndpointSlice controller syncs after each deletion of a slice, and does not wait for a slice that is already deleted.
+- The EndpointSlice controller does not wait for a slice that was deleted before the response to its write arrived.
 - The token controller looks up the ServiceAccount before each deletion, so it does not delete the Secret of a recreated
   account.
 - The garbage collector notices if an owner was replaced by one of the same name while its watch had expired. The real one in
