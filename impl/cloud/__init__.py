@@ -22,9 +22,7 @@ from kubeproof.impl.controllers.options import DEFAULT, Options
 USER_AGENT = "cloud-controller-manager"
 
 
-def cloud_controllers(
-    cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, *, has_drivers: bool = True
-) -> tuple[Controller, ...]:
+def cloud_controllers(cloud: Cloud, options: Options = DEFAULT, bugs: Bugs = AS_RELEASED) -> tuple[Controller, ...]:
     """All of them, to run in a ControllerManager. Without `cluster_cidr` there are no routes."""
     # Most clusters have no cloud.
     from kubeproof.impl.cloud import attach_detach, external_attacher, node_lifecycle, nodes, routes, services
@@ -34,7 +32,7 @@ def cloud_controllers(
         *nodes.controllers(cloud, options.node_status_update_frequency),
         node_lifecycle.controller(cloud, options.node_monitor_period, bugs),
         *services.controllers(cloud, bugs),
-        attach_detach.controller(has_drivers=has_drivers),
+        attach_detach.controller(),
         external_attacher.controller(cloud),
         *([routes.controller(cloud, period, cluster, bugs)] if cluster else []),
     )

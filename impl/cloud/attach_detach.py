@@ -195,14 +195,14 @@ def _map_storage(view: View, _change: Change) -> Iterable[str]:
     return (KEY,) if view.select(PODS, by_use_of_claims, True) else ()
 
 
-def controller(order: Order = sorted, *, has_drivers: bool = True) -> Controller:
-    """Return the controller. It never waits for its own writes. In a cluster that `has_drivers`, it watches the CSIDrivers."""
+def controller(order: Order = sorted) -> Controller:
+    """Return the controller. It never waits for its own writes."""
     watches = (
         Watched(PODS, _map_pod),
         Watched(PERSISTENT_VOLUME_CLAIMS, _map_storage),
         Watched(ATTACHMENTS, no_keys),
         Watched(NODES, _map_node),
         Watched(PERSISTENT_VOLUMES, _map_storage),
-        *([Watched(CSI_DRIVERS, _map_storage)] if has_drivers else []),
+        Watched(CSI_DRIVERS, _map_storage),
     )
     return Controller("attachdetach-controller", watches, partial(reconcile, order), (KEY,), expects=(), retries=RETRIES)

@@ -70,11 +70,11 @@ def master(
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
-    A complete master also has what simulated and explored clusters leave out: storage drivers, more controllers, and Events.
+    A complete master also has what simulated and explored clusters leave out: a provisioner, further controllers, and Events.
     With `is_reversed`, the controllers of each manager take their turns in the opposite order. `without` names controllers
     that run elsewhere, as `--controllers` does, and `further` ones run in the controller manager besides the usual ones.
     """
-    in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud, has_drivers=is_complete)
+    in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
     of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers) + tuple(further)
     if is_complete or has_rbac:
         of_cluster += (ROLE_AGGREGATION,)
