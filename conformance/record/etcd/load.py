@@ -209,17 +209,21 @@ class Load:
         """Let the clients send their remaining requests, unless all members are down for `limit_s`. Then `recover`, and stop.
 
         The store can still change by itself: a lease expires, or a write with an unknown outcome is applied. So the recording
-        ends at a moment when all watchers have the same changes, and they record nothing after it.
+        ends at a moment when all watchers have the same changes, and they record nothing after it. A store that never stops
+        changing may have no such moment, so the search for it also ends after `limit_s`.
         """
         self.awaits_faults = False
         while not self.is_done() and self.wait(self.members.list_up, limit_s):
             self.wait(lambda: self.is_done() or not self.members.list_up())
+        recovery = self.recover(limit_s)
+        deadline_s = self.members.waited_s + limit_s
         while True:
-            recovery = self.recover(limit_s)
             with self.log.lock():
-                if recovery.explain() or not self._list_behind(self._find_last_change()):
+                is_late = self.members.waited_s >= deadline_s
+                if recovery.explain() or is_late or not self._list_behind(self._find_last_change()):
                     self.stop()
                     return recovery
+            recovery = self.recover(limit_s)
 
     def recover(self, limit_s: float) -> Recovery:
         """Read all keys at each member as soon as it responds, and wait until the watchers have all changes up to then."""

@@ -6,11 +6,12 @@ from contextlib import nullcontext
 from itertools import permutations
 from queue import Empty, SimpleQueue
 from threading import Event
+from types import SimpleNamespace
 
 import pytest
 
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
-from kubeproof.conformance.record.etcd.load import Load
+from kubeproof.conformance.record.etcd.load import POLL_S, Load
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.watcher import Watcher
 from kubeproof.conformance.record.etcd.workload import make_etcd_workload
@@ -100,3 +101,39 @@ def test_all_watches_end_with_the_same_changes(order):
                 store.end()
     assert trace.revisions["0"] == trace.revisions["1"]
     assert trace.revisions["0"] in ([REVOKED], [REVOKED, EXPIRED])
+
+
+def make_idle_load(monkeypatch):
+    """Return a load with two watchers that only the test advances. Its time passes without a delay."""
+    monkeypatch.setattr("kubeproof.conformance.record.etcd.load.time", SimpleNamespace(sleep=lambda _seconds: None))
+    endpoints = [Endpoint(name, name, Store()) for name in "01"]
+    load = Load(endpoints, make_etcd_workload("3.6.17", 0), Log(Trace()))
+    load._watchers = [Watcher(endpoint.name, [endpoint], load.members, load.workload, load.log) for endpoint in endpoints]
+    load._supervise = load._unread.clear
+    return load
+
+
+def advance(watcher, revision):
+    watcher.reached = revision
+    watcher.next_revision = revision + 1
+
+
+def test_a_stuck_watcher_is_reported(monkeypatch):
+    with make_idle_load(monkeypatch) as load:
+        advance(load._watchers[0], REVOKED)
+        assert load.finish(1.0).explain() == "a watch at 1 has fallen silent"
+
+
+def test_a_recording_ends_although_a_watcher_always_lags(monkeypatch):
+    with make_idle_load(monkeypatch) as load:
+        revisions = iter(range(REVOKED, 10_000))
+
+        def change():
+            load._unread.clear()
+            load.members.waited_s += POLL_S
+            revision = next(revisions)  # An endless recording exhausts them.
+            advance(load._watchers[0], revision + 5)
+            advance(load._watchers[1], revision)
+
+        load._supervise = change
+        assert load.finish(1.0).explain() == ""
