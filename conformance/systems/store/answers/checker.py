@@ -1,10 +1,11 @@
 """Replays the requests and watches that were recorded from a real etcd on the reference store, and compares every response.
 
-This is the checker of the format `etcd-answers` in `kubeproof check`. With `--all` or `--accepted`, it continues
-after a difference for as long as the reference can follow the server (replay.py).
+This is the checker of the format `etcd-answers` in `kubeproof check`. With `--all`, it continues after a difference for as long
+as the reference can follow the server (replay.py). With `--accepted`, it continues even beyond that.
 
 The reference is configured as the version of the recorded server, with the bugs of its last release (bugs.as_released). So the
-responses must be those of such a server, even where etcd's documentation guarantees something else.
+responses must be those of such a server, even where etcd's documentation guarantees something else. The exceptions are the bugs
+in known_bugs.py, which are violations in every release.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.acceptance import is_accepting
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.format import Rejected, TraceFinding
 from kubeproof.conformance.run.verdict import shortened
@@ -78,6 +80,7 @@ class OtherAnswer(Rejected):
             self.property,
             self.message,
             self._known_bug.reference if self._known_bug else f"{self._where} {self._field}",
+            advice=self._advice,
             sentence=f"{self._where} differs from etcd",
             cause=self._what,
         )
@@ -92,6 +95,13 @@ class OtherAnswer(Rejected):
             seen=self._seen,
             evidence=[Evidence(file, self._line, f"{self._where}: {self._what}")],
         )
+
+    @property
+    def _advice(self) -> str:
+        if self._known_bug is None:
+            return ""
+        key = f"{self.property}: {self._known_bug.reference}"
+        return f'take a release of etcd that has the fix, or list "{key}" in a file for --accepted'
 
     @property
     def _what(self) -> str:
@@ -142,9 +152,13 @@ class AnswersChecker:
             where = f"request {event.i} ({type(event).__name__})"
             self._replay.check_start(where, difference)
             raise OtherAnswer(
-                where, self._count_agreeing(), difference, file, line, self._replay.known_bug, is_last=self._replay.is_lost
+                where, self._count_agreeing(), difference, file, line, self._replay.known_bug, is_last=self._must_stop()
             )
         self.events += 1
+
+    def _must_stop(self) -> bool:
+        """Whether the check ends at a difference. The last one cannot be accepted, so a check with `--accepted` goes on."""
+        return self._replay.died or (self._replay.is_lost and not is_accepting())
 
     def _count_agreeing(self) -> int:
         """Note a difference. Returns the number of earlier responses if they all agree, or else 0."""
@@ -158,7 +172,7 @@ class AnswersChecker:
         mismatch = self._compare_step(step, event)
         if mismatch is not None:
             self._replay.check_start(mismatch.step.where, mismatch.difference)
-            is_last = self._replay.is_lost or self._replay.server is not server  # The stream belongs to the old store.
+            is_last = self._must_stop() or self._replay.server is not server  # The stream belongs to the old store.
             raise OtherAnswer(
                 mismatch.step.where, self._count_agreeing(), mismatch.difference, None, mismatch.step.line, is_last=is_last
             )

@@ -15,6 +15,7 @@ from kubeproof.impl.etcd.bugs import Bugs
 from kubeproof.impl.etcd.errors import ErrNoSpace
 from kubeproof.impl.etcd.requests import AlarmAction, AlarmMember, AlarmRequest, AlarmResponse, AlarmType
 from kubeproof.impl.etcd.sole_member import Request, Response
+from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import TxnRequest
 
 
@@ -30,7 +31,9 @@ FREE_TRANSACTION_REFUSED = KnownBug("etcd#14254", "3.4.20 and 3.5.7")
 NESTED_PUT_SERVED = KnownBug("etcd#22134", "3.5.33, 3.6.14 and 3.7.1")
 
 
-def find_known_bug(applier: Applier, request: Request, got: Response | None, err: Error | None) -> KnownBug | None:
+def find_known_bug(
+    applier: Applier, request: Request, expected: Response | StoreError, got: Response | None, err: Error | None
+) -> KnownBug | None:
     """Return the bug that explains why a server has refused or admitted a request. The applier has the alarms before it."""
     if isinstance(request, AlarmRequest) and request.action == AlarmAction.ACTIVATE and request.alarm == AlarmType.NONE:
         is_raised = isinstance(got, AlarmResponse) and got.alarms == (AlarmMember(request.member_id, AlarmType.NONE),)
@@ -41,7 +44,7 @@ def find_known_bug(applier: Applier, request: Request, got: Response | None, err
         is_full = applier.space.size >= applier.quota_bytes
         return FREE_TRANSACTION_REFUSED if is_full and not cost(request) else None
     careless = replace(applier, bugs=Bugs(nested_puts_cost_nothing=True))
-    return NESTED_PUT_SERVED if _has_space(careless, request) and not _has_space(applier, request) else None
+    return NESTED_PUT_SERVED if isinstance(expected, ErrNoSpace) and _has_space(careless, request) else None
 
 
 def is_out_of_space(err: Error | None) -> bool:

@@ -87,6 +87,7 @@ class Replay:
 
     def compare(self, exchange: AnyExchange, longest_s: int) -> Difference | None:
         """Send a recorded request, and return where the responses differ, if they do. The trace took at most `longest_s`."""
+        self.known_bug = None
         if self.died:
             raise CannotBeReplayed("expected no request after the server has panicked")
         if (exchange.resp is None) == (exchange.err is None):
@@ -122,7 +123,7 @@ class Replay:
             self._journal.note(self._member, request, expected, self._now_ms)
             return None
         applier.alarms.alarms = alarms
-        self.known_bug = find_known_bug(applier, request, got, err)
+        self.known_bug = find_known_bug(applier, request, expected, got, err)
         if _is_write(request) and isinstance(expected, (ErrNoSpace, ErrCorrupt)):  # The server has ignored the restriction.
             expected = self._member.answer_unrestricted(request, self._now_ms)
             if _compare(expected, got, err, longest_s):

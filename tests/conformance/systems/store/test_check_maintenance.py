@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.store.answers import journal
@@ -112,6 +113,28 @@ def test_a_similar_difference_is_not_taken_for_a_known_bug(differences, line):
     assert "etcd#" not in message
 
 
+def test_a_wrong_error_of_an_invalid_transaction_is_not_taken_for_a_known_bug(differences):
+    invalid = {"success": [{"request_txn": {"success": [{"request_put": {"value": "1"}}]}}]}
+    alarm = served("Alarm", {"action": "ACTIVATE", **OWN}, ok(1, alarms=[OWN]))
+    [message] = differences(count(1, 0), alarm, refused("Txn", invalid, COMPACTED, db_size=0))
+    assert "etcd#" not in message
+
+
+def test_a_missing_crash_is_not_taken_for_the_previous_bug(differences):
+    alarm = served("Alarm", {"action": "ACTIVATE", **UNTYPED}, ok(2, alarms=[UNTYPED]))
+    delete = {"request_delete_range": {"key": "a", "range_end": "\0"}}
+    txn = refused("Txn", {"success": [delete, {"request_put": {"key": "a", "ignore_value": True}}]}, COMPACTED)
+    found = differences(count(1, 0), served("Put", PUT, ok(2)), alarm, txn)
+    assert ["etcd#13084" in message for message in found] == [True, False]
+    assert "panics" in found[1]
+
+
+def test_the_advice_on_a_known_bug_has_its_key(differences, tmp_path):
+    differences(count(1, 0), served("Txn", NESTED, SERVED, db_size=QUOTA))
+    [violation] = check_file(str(tmp_path / "answers.ndjson"), None, Limits()).details.violations
+    assert '"same_answers: etcd#22134"' in violation.advice
+
+
 @pytest.mark.parametrize("changes_max", [1, 2, 1000])
 def test_a_refused_write_is_taken_back(differences, monkeypatch, changes_max):
     monkeypatch.setattr(journal, "CHANGES_MAX", changes_max)
@@ -131,6 +154,12 @@ def test_a_refused_write_is_taken_back(differences, monkeypatch, changes_max):
 
 def test_the_check_ends_where_the_stores_have_other_content(differences):
     assert numbers(differences(count(1, 0), WRONG_READ, served("Put", PUT, ok(3)), count(3, 1), WRONG_READ)) == [1, 2]
+
+
+@pytest.mark.parametrize(("later", "expected"), [(count(1, 0), []), (WRONG_READ, [2])])
+def test_a_write_with_another_effect_can_be_accepted_and_hides_nothing(differences, later, expected):
+    with accept_keys({"same_answers: request 1 (Compact) err"}):
+        assert numbers(differences(count(1, 0), served("Compact", {"revision": 5}, ok(1)), later)) == expected
 
 
 @pytest.mark.parametrize(("elapsed_s", "is_plausible"), [(0, False), (50, False), (60, True)])
