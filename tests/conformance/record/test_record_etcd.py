@@ -190,9 +190,9 @@ def test_an_interrupted_recording_leaves_whole_lines_and_nothing_else(number: si
 
 
 @pytest.mark.long
-@needs_etcd
 def test_interrupted_answers_are_judged(tmp_path: Path) -> None:
-    out = interrupted(tmp_path, signal.SIGTERM, "--format", "etcd-answers")
+    # On a fast machine, the recording reaches the quota before the signal, and so the known bugs of an older release.
+    out = interrupted(tmp_path, signal.SIGTERM, "--format", "etcd-answers", "--etcd", require_fixed_etcd())
     result = check_file(str(out), None, Limits())
     assert result.verdict is Verdict.HOLDS
     assert result.details["events"] == out.read_bytes().count(b"\n") - 1 > 10
