@@ -15,11 +15,22 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, controller, is_deleted, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import (
+    Object,
+    at,
+    condition,
+    controller,
+    is_deleted,
+    items,
+    name,
+    owners,
+    uid,
+)
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.identities import get_target_node
+from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
 from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Check, Mismatch, on
 
 
@@ -97,9 +108,37 @@ def _releases_garbage(write: Write, history: History) -> bool:
     return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.get_by_uid("jobs", owner)
 
 
+def is_deleted_in_foreground(value: Object | None) -> bool:
+    """Whether an object is terminating, and waits for its dependents."""
+    return is_deleted(value) and FOREGROUND in items(value, "metadata", "finalizers")
+
+
+def _list_owner_uids(value: Object | None) -> set[str]:
+    return {owner["uid"] for owner in owners(value)}
+
+
+def _collects_late_dependent(write: Write, history: History) -> bool:
+    """Whether the garbage collector writes an object that it may have observed only after its owner had started to wait.
+
+    A new reference queues nothing if all owners are cached (garbagecollector/graph_builder.go, addDependentToOwners).
+    """
+    stored = {uid(earlier.value): earlier.new for earlier in history.writes}
+    named = _list_owner_uids(write.old)
+    if is_deleted(write.old) or not all(map(stored.get, named)):
+        return False
+
+    def is_late(owner: str) -> bool:
+        unobserved = history.writes[history.observed_at_deletion[owner] :]
+        return any(uid(later.value) == uid(write.old) and owner not in _list_owner_uids(later.old) for later in unobserved)
+
+    waiting = [owner for owner in named if is_deleted_in_foreground(stored[owner])]
+    return bool(waiting) and all(map(is_late, waiting))
+
+
 RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
     "daemon-set-controller": _recounts_nodes,
     "disruption-controller": _recounts_replicas,
+    "generic-garbage-collector": _collects_late_dependent,
     "job-controller": _releases_garbage,
     "statefulset-controller": _repairs_unwatched,
 }

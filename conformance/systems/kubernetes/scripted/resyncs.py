@@ -29,7 +29,7 @@ from kubeproof.impl.client.controller import Controller, Failed, Next
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Running, Unrest, named
 from kubeproof.impl.client.requests import PODS
-from kubeproof.impl.client.view import View, by_owner, key_of
+from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.cloud import cloud
 from kubeproof.impl.cloud.calls import Change as CloudChange
 from kubeproof.impl.cloud.calls import Read
@@ -55,6 +55,8 @@ POLLING = (
     "service-controller",  # it retries with a backoff of its own (k8s.io/cloud-provider, controllers/service)
 )
 """The controllers that leave known work to a key's timer, as do all periodic passes. They only must have that timer."""
+EVENT_DRIVEN = ("attachdetach-controller",)
+"""These start with a key, as a periodic pass does, but do not leave the handling of an event to its timer."""
 
 
 def add_resync_rule(script: Script) -> Script:
@@ -75,11 +77,7 @@ def _list_object_and_pod_keys(controller: Controller, view: View) -> Iterable[Ha
 
 def _list_collector_keys(controller: Controller, view: View) -> Iterable[Hashable]:
     resources = [watched.resource for watched in (*controller.watches, *controller.custom(view))]
-    stored = {Collected(resource, key_of(value)): value for resource in resources for value in view.all(resource)}
-    deleted = [value for value in stored.values() if at(value, "metadata", "deletionTimestamp")]
-    waiting = {uid(value) for value in deleted if "foregroundDeletion" in (at(value, "metadata", "finalizers") or ())}
-    # The release does not queue an object that names an owner after the foreground deletion of that owner has started.
-    return [key for key, value in stored.items() if value in deleted or waiting.isdisjoint(by_owner(value))]
+    return [Collected(resource, key_of(value)) for resource in resources for value in view.all(resource)]
 
 
 def _list_binder_keys(controller: Controller, view: View) -> Iterable[Hashable]:
@@ -154,7 +152,7 @@ class Resync:
             timers = dict(state.queue.waiting)
             memories = dict(state.memory)
             failed = dict(state.queue.failures)
-            polls = bool(controller.starts) or controller.name in POLLING
+            polls = controller.name in POLLING or (bool(controller.starts) and controller.name not in EVENT_DRIVEN)
             for key in _find_keys(controller, view, machine):
                 timer_s = timers.get(key)
                 if timer_s is not None and (timer_s <= SLACK_S or key in failed or polls):

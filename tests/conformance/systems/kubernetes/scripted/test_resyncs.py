@@ -8,9 +8,11 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import resyncs
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
+from kubeproof.conformance.systems.kubernetes.scripted.objects import owner
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Delay, create, delete
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.client.controller import no_keys
-from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.client.requests import CONFIG_MAPS, NODES, PODS, SECRETS
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
@@ -114,6 +116,31 @@ def test_a_deleted_node_excuses_only_the_count_of_its_own_misscheduled_pod(delet
     old, new = ({"metadata": metadata, "status": {"numberMisscheduled": count}} for count in (before, after))
     actor = "daemon-set-controller"
     assert resyncs.RELEASED_GAPS[actor](Write(actor, "daemonsets", old, new), history) == is_allowed
+
+
+def test_a_dependent_that_precedes_the_foreground_deletion_of_its_owner_is_owed_a_wake_up():
+    script = SCRIPTS["propagation"]()
+    [collector] = script.controllers
+
+    def forget_dependents(watched):
+        def list_keys(view, change):
+            return [item for item in watched.keys(view, change) if item.key.name != "quick"]
+
+        return watched._replace(keys=list_keys)
+
+    forgetful = collector._replace(watches=[*map(forget_dependents, collector.watches)])
+    assert "generic-garbage-collector deletes ConfigMap quick" in find(script._replace(controllers=[forgetful]))
+
+
+@pytest.mark.parametrize("is_delayed", [False, True])
+def test_a_dependent_that_is_observed_after_that_deletion_is_not(is_delayed, monkeypatch):
+    late = create(CONFIG_MAPS, "late", metadata={"ownerReferences": [owner(SECRETS, "Secret", "front")]})
+    deletion = delete(SECRETS, "front", propagationPolicy="Foreground")
+    actions = [Delay(["configmaps"]), late, deletion, Converge(1)] if is_delayed else [deletion, late]
+    script = SCRIPTS["propagation"]()._replace(actions=actions)
+    assert find(script) == ""
+    monkeypatch.delitem(resyncs.RELEASED_GAPS, "generic-garbage-collector")
+    assert "generic-garbage-collector deletes ConfigMap late" in find(script)
 
 
 def test_the_fix_of_stale_claims_needs_no_gap(monkeypatch):
