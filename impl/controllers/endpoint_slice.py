@@ -18,7 +18,7 @@ from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.bugs import NO_BUGS, Bugs
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import is_deleted, is_ready, reference_to
-from kubeproof.impl.controllers.slice_tracker import Tracker, find_services, ignores, track
+from kubeproof.impl.controllers.slice_tracker import Tracker, ignores, track
 from kubeproof.impl.controllers.slices import MANAGED_BY, SERVICE_NAME, Group, Plan, planned, ports_key, written
 from kubeproof.impl.controllers.ties import Pick, first
 from kubeproof.impl.controllers.topology_hints import ZONE, Prefer, is_topology_aware
@@ -54,7 +54,10 @@ def endpoint_slices(
 
 def _service_of_slice(_view: View, change: Change) -> Iterable[Key]:
     """The service of a slice that is or was written by this controller."""
-    return find_services(NAME, (change.old, change.new))
+    for value in (change.old, change.new):
+        labels = labels_of(value) if value else {}
+        if labels.get(MANAGED_BY) == NAME and SERVICE_NAME in labels:
+            yield Key(key_of(change.value).namespace, labels[SERVICE_NAME])
 
 
 def _overloaded_services(view: View, change: Change) -> Iterator[Key]:
