@@ -13,7 +13,7 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.impl.client.conditions import has_condition
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work, no_keys
+from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, Object
 from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.client.work_queue import Retries
@@ -47,6 +47,8 @@ class Memory(NamedTuple):
 
     started: float
     passes: int = 0
+    awaits_pass: bool = False
+    """Whether a pass would find something. The others get no timer, so that a cluster with attached disks comes to rest."""
     nodes: frozenset[tuple[str, str, str]] = frozenset()
     """The name, the uid and the version of each node at the last step."""
     mounted: frozenset[Placement] = frozenset()
@@ -106,11 +108,10 @@ class Reconciler:
         if self._now < self._get_next_pass():
             return
         passes = max(self.memory.passes + 1, int((self._now - self.memory.started) / PASS_PERIOD_S))
-        desired = remove_obsolete_needs(self._view, self.memory.desired)
-        if passes % PASSES_PER_LISTING == 0:
-            desired = follow_pods(self._view, desired._replace(handled=frozenset()))
-        self.memory = self.memory._replace(passes=passes, desired=desired)
-        yield from self.actual.verify()
+        self.memory = self.memory._replace(passes=passes)
+        if self.memory.awaits_pass:
+            self.memory = self.memory._replace(desired=self._repair_needs(lists_pods=passes % PASSES_PER_LISTING == 0))
+            yield from self.actual.verify()
 
     def detach(self, placement: Placement) -> Work:
         """Start to detach a disk that no pod needs, once its node has unmounted it or will never write again."""
@@ -148,14 +149,21 @@ class Reconciler:
     def finish(self) -> Next:
         """Return the memory, and when the next step is due."""
         operations = self.operations.by_scope
-        memory = self.memory._replace(actual=self.actual.export(), operations=frozenset(operations.items()))
+        awaits_pass = bool(self.actual.list_unconfirmed()) or self._repair_needs(lists_pods=True) != self.memory.desired
+        memory = self.memory._replace(
+            awaits_pass=awaits_pass, actual=self.actual.export(), operations=frozenset(operations.items())
+        )
         times = [operation.due for operation in operations.values()]
         waits = [belief.unneeded_since for belief in self.actual.beliefs.values()]
         times += [since + UNMOUNT_MAX_S for since in waits if since is not None]
-        if memory.desired.handled or memory.desired.needs or memory.actual.beliefs:  # Otherwise a pass would find nothing.
+        if awaits_pass:
             times.append(self._get_next_pass())
         due = min((time for time in times if time > self._now), default=inf)
         return Next(memory, due - self._now if due < inf else None, self._has_failed or bool(self.actual.outdated))
+
+    def _repair_needs(self, *, lists_pods: bool) -> Desired:
+        desired = remove_obsolete_needs(self._view, self.memory.desired)
+        return follow_pods(self._view, desired._replace(handled=frozenset())) if lists_pods else desired
 
     def _get_next_pass(self) -> float:
         return self.memory.started + (self.memory.passes + 1) * PASS_PERIOD_S
@@ -200,7 +208,7 @@ def controller(order: Order = sorted) -> Controller:
     watches = (
         Watched(PODS, _map_pod),
         Watched(PERSISTENT_VOLUME_CLAIMS, _map_storage),
-        Watched(ATTACHMENTS, no_keys),
+        Watched(ATTACHMENTS, lambda *_: (KEY,)),
         Watched(NODES, _map_node),
         Watched(PERSISTENT_VOLUMES, _map_storage),
         Watched(CSI_DRIVERS, _map_storage),

@@ -111,16 +111,22 @@ class Actual:
             self.beliefs[placement] = self.beliefs[placement]._replace(is_listed=is_listed)
             self.outdated.add(placement.node)
 
-    def verify(self) -> Work:
-        """Forget the attachments that the driver does not confirm, also if the request fails (VerifyVolumesAreAttached)."""
+    def list_unconfirmed(self) -> list[Placement]:
+        """Return the certain attachments that the cache does not show as attached."""
+        unconfirmed = []
         for placement in sorted(self.beliefs):
             volume = self.volumes.get(placement.disk)
-            if not (self.is_certain(placement) and volume and is_attachable(self._view, volume)):
-                continue
-            if not is_attached(self._view.get(ATTACHMENTS, Key("", placement.attachment_name))):
-                response = yield get(ATTACHMENTS.path("", placement.attachment_name))
-                if response.code >= 400 or not is_attached(response.body):
-                    self.mark_detached(placement)
+            is_verified = self.is_certain(placement) and volume and is_attachable(self._view, volume)
+            if is_verified and not is_attached(self._view.get(ATTACHMENTS, Key("", placement.attachment_name))):
+                unconfirmed.append(placement)
+        return unconfirmed
+
+    def verify(self) -> Work:
+        """Forget the attachments that the driver does not confirm, also if the request fails (VerifyVolumesAreAttached)."""
+        for placement in self.list_unconfirmed():
+            response = yield get(ATTACHMENTS.path("", placement.attachment_name))
+            if response.code >= 400 or not is_attached(response.body):
+                self.mark_detached(placement)
 
     def report(self, name: str) -> Generator[Request, Response, bool]:
         """Write the status of a node if it is outdated. Returns False if that has failed, and must be tried again."""

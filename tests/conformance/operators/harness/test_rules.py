@@ -147,3 +147,15 @@ def test_a_campaign_reports_the_rules(tmp_path, monkeypatch, is_planted):
     if is_planted:
         assert "surge_is_kept is violated in step 2: deployment-controller creates ReplicaSet default/web-" in result.message
         assert "Deployment default/web: expected at most 3" in result.message
+
+
+def test_an_attached_disk_does_not_keep_the_clock_jumping(snapshot):
+    cluster = Cluster(widgets.operator(), snapshot, "", "forward", 0)
+    cluster.converge()
+    cluster.start_step(1)
+    start = cluster.now
+    database = workload("db", serviceName="db", volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": CLAIM}])
+    cluster.start_request(create(f"{APPS}/statefulsets", database), Origin(OPERATOR, "create"))
+    cluster.converge()
+    assert any(value["status"].get("volumesAttached") for key, value in cluster.objects.items() if key.resource == "nodes")
+    assert cluster.now - start < 30
