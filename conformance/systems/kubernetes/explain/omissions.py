@@ -150,12 +150,15 @@ def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable)
     last, name = max(read, key=lambda pair: pair[0].ended)
     if last.ended >= end - PATIENCE_S or not last.call.is_logged:
         return None
-    earlier = run_sync(subject, Attempt(cache, key, end - PATIENCE_S, subject.variants[0], (), ()), frozenset()).extra
+    due = max(last.ended, end - PATIENCE_S - subject.get_poll_s(cache, key))
+    earlier = run_sync(subject, Attempt(cache, key, due, subject.variants[0], (), ()), frozenset()).extra
     if earlier is None or earlier.path != request.path:
         return None
     change = Change(last.call.resource, store.find_value(last.call.resource, name, last.began), last.value)
     if not any(key in watched.keys(cache, change) for watched in watcher.watches if watched.resource == change.resource):
         return None
+    if last.ended + watcher.batching_s(change, key, last.ended) >= end - PATIENCE_S:
+        return None  # A CronJob with a new schedule is not synced before its next time.
     differences = _predict_changes(subject, store, earlier, end)
     if differences is None:
         return None

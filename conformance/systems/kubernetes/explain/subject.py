@@ -77,6 +77,8 @@ class Subject(NamedTuple):
     """The collections of these objects. By default it is the first one that `watcher` watches."""
     make_key: Callable[[Resource, Key], Hashable] = lambda _resource, key: key
     """Returns the key under which such an object is synced."""
+    get_poll_s: Callable[[Cache, Hashable], float] = lambda _cache, _key: 0
+    """Returns how late the controller may notice that the time for a write has come."""
     cost: int = 1
     """How many usual syncs one of its own counts in the budget."""
     is_namespaced: bool = True

@@ -35,6 +35,7 @@ from kubeproof.impl.client.requests import (
     REPLICA_SETS,
     STATEFUL_SETS,
     Object,
+    Resource,
 )
 from kubeproof.impl.client.view import Key, by_controller, key_of
 from kubeproof.impl.controllers import adoption
@@ -264,6 +265,14 @@ def _find_stateful_set_keys(call: Call, store: Store) -> Iterator[Key]:
         yield from [key for key in keys if store.list_versions(STATEFUL_SETS, key)]
 
 
+def _get_poll_s(resource: Resource, cache: Cache, key: Hashable) -> float:
+    """DaemonSets, and the StatefulSets of older releases, look for available pods only every `minReadySeconds`."""
+    if resource == STATEFUL_SETS and cache.release.has(Behaviour.STATEFUL_AVAILABILITY_TIMED):
+        return 0
+    assert isinstance(key, Key)
+    return float(at(cache.get(resource, key), "spec", "minReadySeconds") or 0)
+
+
 def _digest_scale(owner: Object) -> object:
     return owner["metadata"]["uid"], owner["metadata"].get("ownerReferences"), owner["spec"].get("replicas")
 
@@ -292,6 +301,7 @@ OF_WORKLOADS = (
         digests={PERSISTENT_VOLUME_CLAIMS: lambda claim: (claim["metadata"].get("ownerReferences"), is_deleted(claim))},
         list_irrelevant=partial(_list_reported, "StatefulSet"),
         watcher=STATEFUL_SET,
+        get_poll_s=partial(_get_poll_s, STATEFUL_SETS),
     ),
     Subject(
         DAEMON_SET.name,
@@ -303,6 +313,7 @@ OF_WORKLOADS = (
         digests={NODES: lambda node: (node["metadata"].get("labels"), node["spec"].get("taints"))},
         list_irrelevant=partial(_list_reported, "DaemonSet"),
         watcher=DAEMON_SET,
+        get_poll_s=partial(_get_poll_s, DAEMON_SETS),
     ),
     Subject(JOB.name, _start_job, _find_job_keys, variants=tuple(State), awaits=_awaits_job_pods, watcher=JOB),
     Subject(
