@@ -1,6 +1,6 @@
 """Declares a controller: what it watches, how a change maps to keys, and how one key is reconciled.
 
-For example: `Controller("replicaset-controller", (Watched(REPLICA_SETS), Watched(PODS, owner_keys("ReplicaSet"))), reconcile)`.
+For example: `Controller("ttl-after-finished-controller", (Watched(JOBS),), reconcile)`.
 
 `reconcile(view, memory, key, now)` is a generator: it yields requests, is sent their responses, and returns a Next, or None if
 there is nothing to remember or to wait for. It reads only the view, and writes only by requests (requests.py), so the same code
@@ -82,21 +82,6 @@ Keys = Callable[[View, Change], Iterable[Hashable]]
 def own_key(_view: View, change: Change) -> Iterable[Key]:
     """Return the key of the changed object itself."""
     return (key_of(change.value),)
-
-
-def owner_keys(kind: str) -> Keys:
-    """Return the function that maps a change to the object's controlling owners of this kind."""
-
-    def keys(_view: View, change: Change) -> Iterable[Key]:
-        found: dict[Key, None] = {}
-        # A former owner must be reconciled, too: it has one object less.
-        for value in (change.old, change.new):
-            for owner in (value or {"metadata": {}})["metadata"].get("ownerReferences") or ():
-                if owner.get("controller") and owner["kind"] == kind:
-                    found[Key(change.value["metadata"].get("namespace", ""), owner["name"])] = None
-        return found
-
-    return keys
 
 
 class Watched(NamedTuple):

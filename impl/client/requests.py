@@ -7,6 +7,7 @@ from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.names import PATH_SEGMENT
 
 Object = dict[str, Any]
 
@@ -26,6 +27,11 @@ class Resource(NamedTuple):
         """The path of an object, or of all in a namespace, which is "" for those that have none."""
         place = f"{self.group_version}/namespaces/{namespace}" if namespace else self.group_version
         return f"{place}/{self.plural}" + (f"/{name}" if name else "")
+
+
+def is_addressable(namespace: str, name: str) -> bool:
+    """Return whether client-go sends a request for an object of this name (IsValidPathSegmentName)."""
+    return not PATH_SEGMENT.problem(name) and not (namespace and PATH_SEGMENT.problem(namespace))
 
 
 def collection_of(path: str) -> tuple[Resource, str]:

@@ -17,7 +17,7 @@ from kubeproof.impl.client.conditions import has_condition
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Reporting, Watched, sent, sent_unless_gone
 from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.reports import WARNING, Report
-from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, delete_by_name, get, replace
+from kubeproof.impl.client.requests import CRON_JOBS, JOBS, Object, create, delete_by_name, get, is_addressable, replace
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers.adoption import resolve_controllers
@@ -260,6 +260,6 @@ def _forget(cron_job: Object, uid: str | None) -> None:
 def _read(reference: Object) -> Request:
     """Return the request for an active Job. Raises Failed if client-go would refuse its path, which stops the CronJob."""
     namespace, name = reference.get("namespace", ""), reference.get("name", "")
-    if not name or any(part in (".", "..") or "/" in part or "%" in part for part in (namespace, name)):
+    if not is_addressable(namespace, name):
         raise Failed(f"{namespace}/{name} is no name of a Job")
     return get(JOBS.path(namespace, name))

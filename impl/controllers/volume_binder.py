@@ -33,6 +33,7 @@ from kubeproof.impl.client.requests import (
     Resource,
     delete_by_name,
     get,
+    is_addressable,
     replace,
 )
 from kubeproof.impl.client.view import Key, View, key_of
@@ -271,7 +272,7 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
     if not reference or not reference.get("uid"):
         yield from _set_volume_phase(volume, "Available")
         return None
-    if not (_is_released(volume) or _is_addressable(_claim_key(reference))):
+    if not (_is_released(volume) or is_addressable(*_claim_key(reference))):
         return None  # client-go refuses to ask for such a claim, so the volume is never released.
     claim = yield from _claimant(bugs, view, volume)
     if claim is None and _policy(volume) == "Recycle" and not _annotations(volume).get(MIGRATED_TO):
@@ -290,11 +291,6 @@ def _sync_volume(bugs: Bugs, view: View, volume: Object, period: float) -> Step:
 
 def _is_released(volume: Object) -> bool:
     return volume["status"].get("phase") in ("Released", "Failed")
-
-
-def _is_addressable(key: Key) -> bool:
-    """Whether a key has a name, and each part can be a segment of a path (IsValidPathSegmentName)."""
-    return bool(key.name) and not any(part in (".", "..") or "/" in part or "%" in part for part in key)
 
 
 def _claimant(bugs: Bugs, view: View, volume: Object) -> Generator[Request, Response, Object | None]:

@@ -1,30 +1,17 @@
-"""The keys of a change, and the requests that must succeed."""
+"""The controller of an object, and the requests that must succeed."""
 
 import pytest
 
 from kubeproof.impl.apiserver.messages import Response
-from kubeproof.impl.client.controller import Change, Failed, owner_keys, sent, sent_unless_gone
+from kubeproof.impl.client.controller import Failed, sent, sent_unless_gone
 from kubeproof.impl.client.owners import controller_of, owner_reference
-from kubeproof.impl.client.requests import PODS, get
+from kubeproof.impl.client.requests import get
 
 pytestmark = pytest.mark.fast
 
 
-def make_dependent(name, kind="Job", **reference):
-    return {"metadata": {"namespace": "shop", "ownerReferences": [owner_reference("v1", kind, name, f"{name}-uid") | reference]}}
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "names"),
-    [
-        (None, make_dependent("a"), "a"),
-        (make_dependent("a"), None, "a"),
-        (make_dependent("a"), make_dependent("b"), "ab"),
-        (make_dependent("a", "ReplicaSet"), make_dependent("b", controller=False), ""),
-    ],
-)
-def test_a_change_concerns_the_former_and_the_present_controller(old, new, names):
-    assert [*owner_keys("Job")(None, Change(PODS, old, new))] == [("shop", name) for name in names]
+def make_dependent(name, **reference):
+    return {"metadata": {"namespace": "shop", "ownerReferences": [owner_reference("v1", "Job", name, f"{name}-uid") | reference]}}
 
 
 def test_only_a_controller_controls():

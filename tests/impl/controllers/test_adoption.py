@@ -83,3 +83,8 @@ def test_the_finalizer_comes_and_goes_with_the_owner(finalizers):
 )
 def test_an_orphan_queues_the_owners_that_may_adopt_it_now(old, new, keys):
     assert list_keys(JOB, old, new, OWNER) == keys
+
+
+def test_a_change_of_the_controller_queues_the_former_and_the_present_one():
+    other = make("Job", "other", spec={"selector": SELECTOR})
+    assert list_keys(JOB, OWN, make_pod("a", owner=other), OWNER, other) == [KEY, KEY._replace(name="other")]
