@@ -35,8 +35,8 @@ Some commands apply only a part of the table:
 The following changes of Kubernetes are not modelled, so the reference behaves like 1.36 there. It also lacks backported fixes,
 and its hash of a pod template is the same in all releases.
 
-- 1.35 (API server, scheduler, controllers): Pods have the field `workloadRef`, which 1.35 drops and 1.36 removes; fixes of
-  asynchronous preemption; the wording of a StatefulSet's Events.
+- 1.35 (API server, scheduler, controllers): Pods have the field `workloadRef`, which 1.35 drops and 1.36 removes; other fixes
+  of asynchronous preemption; the wording of a StatefulSet's Events.
 - 1.36 (API server): The scheduler's role may create and delete ResourceClaims.
 - 1.36 (scheduler, controllers): ImageLocality counts image volumes. Queueing hints consider nominated pods.
 - 1.37 (API server): The node name in a binding is validated. A CSINode has an empty `status`, with its subresource. An object
@@ -301,9 +301,9 @@ class Behaviour(Enum):
         gates=tuple(f"StaleControllerConsistency{kind}" for kind in ("DaemonSet", "Job", "ReplicaSet", "StatefulSet")),
     )
     STATEFUL_AVAILABILITY_TIMED = Row(
-        Release.V1_36,
-        "A StatefulSet is synced when a pod becomes available. Otherwise it checks every `minReadySeconds`.",
-        "pkg/controller/statefulset/stateful_set.go, syncStatefulSet",
+        Release.V1_35,
+        "A StatefulSet is synced when a pod becomes available. Otherwise it checks every `minReadySeconds`, as 1.35.0 does.",
+        "k/k#135428, k/k#136097",
     )
     SUSPENSION_CLEARS_START_TIME = Row(
         Release.V1_36,
@@ -371,17 +371,20 @@ class Behaviour(Enum):
     )
     TERMINATING_ASSUMED_PODS_FORGOTTEN = Row(
         Release.V1_35,
-        "A pod that starts to terminate while it waits for its binding frees its node. Otherwise it does when the binding fails.",
-        "pkg/scheduler/eventhandlers.go, handleAssumedPodDeletion",
+        "A pod that starts to terminate while it waits for its binding frees its node. Otherwise it does when the binding fails."
+        " That is confirmed for 1.34. The change is assumed for 1.35, from the date of its pull request.",
+        "pkg/scheduler/eventhandlers.go, handleAssumedPodDeletion (k/k#134157)",
     )
     TERMINATING_VICTIMS_SKIPPED = Row(
         Release.V1_35,
-        "Preemption sends no request for a victim that is terminating already. Otherwise it marks and deletes that one, too.",
-        "pkg/scheduler/framework/preemption, prepareCandidateAsync",
+        "Preemption sends no request for a victim that is terminating already. Otherwise it marks and deletes that one, too."
+        " That is confirmed for 1.34. The change is assumed for 1.35, from the date of its pull request.",
+        "pkg/scheduler/framework/preemption, prepareCandidateAsync (k/k#134927)",
     )
     BOUND_NOMINEES_REQUEUE_NOTHING = Row(
         Release.V1_35,
-        "The binding of a nominated pod is not taken for its deletion, which retries the pods that its nomination has kept out.",
+        "The binding of a nominated pod is not taken for its deletion, which retries the pods that its nomination has kept out."
+        " 1.34 takes it so. The change is assumed for 1.35, in which k/k#134157 has rewritten these handlers.",
         "pkg/scheduler/eventhandlers.go, deletePodFromSchedulingQueue",
     )
     BALANCE_SCORES_CHANGE = Row(
@@ -391,7 +394,7 @@ class Behaviour(Enum):
     )
     DECLARED_FEATURES_REQUIRED = Row(
         Release.V1_36,
-        "A pod fits only nodes that declare the features that it needs.",
+        "A node keeps its `status.declaredFeatures`, and a pod fits only nodes that declare the features that it needs.",
         "pkg/features/kube_features.go",
         gates=("NodeDeclaredFeatures",),
     )
@@ -529,7 +532,7 @@ class Behaviour(Enum):
     )
     POD_LEVEL_RESIZE = Row(
         Release.V1_36,
-        "A pod with `spec.resources` may be resized.",
+        "A pod with `spec.resources` may be resized, a resize may add them, and the status keeps those of the whole pod.",
         "pkg/apis/core/validation/validation.go, ValidatePodResize",
         gates=("InPlacePodLevelResourcesVerticalScaling",),
     )

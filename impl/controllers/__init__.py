@@ -65,6 +65,8 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
 - A node never gets a second range of pod addresses. In a trace, a write that depends on one is undecided.
 - There are no Events about nodes, Services or volume attachments.
 - The removal of unused legacy tokens is compared in traces, but does not happen in a cluster that `serve` runs.
+- When a volume changes, the binder syncs each bound claim that names it. Kubernetes finds a claim that the volume does not name
+  only in its next period.
 - In `serve`, the volume binder provisions no host paths. To recycle a volume, it creates the same pod as 1.34.3 does by
   default, and polls that pod each second, but nothing is emptied.
 

@@ -42,14 +42,15 @@ These parts of kube-scheduler are not modelled:
   configuration with an extender is `INVALID`.
 - A profile that filters or scores with a plugin, but disables the `preFilter` or `preScore` that this plugin needs. In a log,
   any `SchedulerError` is accepted. Elsewhere, the configuration is `INVALID`.
-- Devices. In a log, the writes for a pod with `resourceClaims` are undecided. Elsewhere, `schedule` rejects such a pod as
-  `INVALID`.
+- Devices. In a log, the writes for a pod with `resourceClaims` are undecided. `schedule` rejects such a pod as `INVALID`. In
+  a cluster it stays pending without a condition, even if its claims exist.
 - Volumes that cause an error in the scheduler: an in-tree ID or zone that cannot be translated to CSI, or a running pod's
   ephemeral PVC that has another owner. In a log, any `SchedulerError` is accepted. Elsewhere, the volume is treated like any
   other.
 
 If the `defaultConstraints` of a configuration reject a pod, the reference retries it after each change of a node or a pod,
-whereas Kubernetes skips the changes that cannot help. The messages about failed volume bindings have other texts.
+whereas Kubernetes skips the changes that cannot help. The messages about failed volume bindings have other texts. Kubernetes
+repeats a refused preemption without a pause, whereas the reference pauses after a few refusals.
 """
 
 from kubeproof.impl.scheduler.process import SchedulerProcess

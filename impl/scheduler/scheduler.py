@@ -275,9 +275,8 @@ class Scheduler:
         """Queue a pod without a node, unless it is about to be bound."""
         if self._cache.is_assumed(pod) and not self._bugs.assumed_pods_queued:
             # The API server does not bind a terminating pod, but its binding goes on until it fails (handleAssumedPodDeletion).
-            if pod.is_terminating and self._profiles[pod.scheduler_name].release.has(
-                Behaviour.TERMINATING_ASSUMED_PODS_FORGOTTEN
-            ):
+            release = self._profiles[pod.scheduler_name].release
+            if pod.is_terminating and release.has(Behaviour.TERMINATING_ASSUMED_PODS_FORGOTTEN):
                 self._forget(pod, now)
         elif old is None:
             if pod.nominated_node and not self._gate(pod):  # A gated pod is nominated only by its next update (moveToActiveQ).

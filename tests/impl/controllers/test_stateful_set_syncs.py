@@ -181,7 +181,7 @@ def test_the_history_is_truncated_even_if_the_new_revision_is_rejected():
     assert (done.writes, done.has_failed) == (["POST controllerrevisions", "DELETE controllerrevisions/old"], True)
 
 
-@pytest.mark.parametrize(("release", "min_ready_s", "after_s"), [("1.36", 70, 10), ("1.34", 70, 70), ("1.34", 50, None)])
+@pytest.mark.parametrize(("release", "min_ready_s", "after_s"), [("1.35", 70, 10), ("1.34", 70, 70), ("1.34", 50, None)])
 def test_when_availability_is_checked_again(release, min_ready_s, after_s):
     value = edit(WEB, spec={"minReadySeconds": min_ready_s})
     assert sync_members(value, "new, new", release=Release(release)).after_s == after_s
