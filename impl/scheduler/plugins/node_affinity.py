@@ -95,7 +95,7 @@ class NodeAffinity(Plugin):
 
 
 def _checked(setting: Setting) -> Object:
-    """The affinity of a configuration. The API server's rules for pods apply."""
+    """The affinity of a configuration. The API server's rules for pods apply, and each term must be one that can be parsed."""
     pod = {"apiVersion": "v1", "kind": "Pod", "spec": {"affinity": {"nodeAffinity": setting.value}}}
     try:
         found, unknown = decode(pod, "v1", "Pod")
@@ -105,6 +105,10 @@ def _checked(setting: Setting) -> Object:
         problems = [str(error)]
     if problems:
         raise InvalidConfiguration(problems[0].replace(IN_PODS, setting.place))
+    terms = [*(affinity.get(REQUIRED) or {}).get("nodeSelectorTerms", ())]
+    terms += [preferred["preference"] for preferred in affinity.get(PREFERRED) or ()]
+    if problem := next(filter(None, map(why_invalid, terms)), None):
+        raise InvalidConfiguration(f"{setting.place}: {problem}")
     return affinity
 
 

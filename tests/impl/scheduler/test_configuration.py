@@ -14,6 +14,9 @@ from tests.impl.scheduler.world import World
 
 HEADER = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
 
+NO_NUMBER = {"matchExpressions": [{"key": "cores", "operator": "Gt", "values": ["x"]}]}
+UNPARSABLE = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [NO_NUMBER]}}
+
 
 def profile(**fields: Any) -> dict[str, Any]:
     return HEADER | {"profiles": [fields]}
@@ -123,6 +126,10 @@ def test_plugins_are_chosen_by_extension_point(plugins: dict[str, Any], scores: 
         (
             profile(pluginConfig=[{"name": "NodeAffinity", "args": {"addedAffinity": {"required": {}}}}]),
             'unknown field "profiles[0].pluginConfig[0].args.addedAffinity.required"',
+        ),
+        (
+            profile(pluginConfig=[{"name": "NodeAffinity", "args": {"addedAffinity": UNPARSABLE}}]),
+            "profiles[0].pluginConfig[0].args.addedAffinity: matchExpressions[0].values: expected an integer",
         ),
     ],
 )
