@@ -62,8 +62,12 @@ def beat(machine: Machine, view: View, memory: Memory | None, _key: Key, now: fl
 def _register(machine: Machine, view: View, now: float) -> Generator[Request, Response, Memory]:
     """Create what is missing. A node that is deleted later does not come back before its kubelet starts again."""
     clock = now + machine.clock_s
-    if view.get(NODES, Key("", machine.name)) is None:
+    node = view.get(NODES, Key("", machine.name))
+    if node is None:
         yield from sent(create(NODES.path(""), make_node(machine, clock)))
+    elif MANAGED not in (node["metadata"].get("annotations") or ()):  # reconcileCMADAnnotationWithExistingNode
+        change = {"metadata": {"annotations": {MANAGED: "true"}}}
+        yield from sent(patch(f"{NODES.path('', machine.name)}/status", node["metadata"]["uid"], change))
     return (yield from _report(machine, view, Memory((yield from _new_lease(machine, clock)), now), now))
 
 

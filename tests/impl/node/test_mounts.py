@@ -2,6 +2,7 @@
 
 import pytest
 
+from kubeproof.impl.cloud.volumes import MANAGED
 from tests.impl.node.world import NODES, World
 
 CLAIMS = "/api/v1/namespaces/default/persistentvolumeclaims"
@@ -67,3 +68,12 @@ def test_a_volume_that_is_not_attached_is_not_listed(source):
     bind(world, source)
     world.run("first", volumes=USES)
     assert (world.running(), list_in_use(world)) == (["first"], [])
+
+
+def test_a_kubelet_that_finds_its_node_asks_for_its_volumes_to_be_attached():
+    world = World()
+    world.stop(world.machines[0])
+    assert "annotations" not in world.send("PATCH", f"{NODES}/node-1", {"metadata": {"annotations": None}})["metadata"]
+    world.start(world.machines[0])
+    world.wait(1)
+    assert world.send("GET", f"{NODES}/node-1")["metadata"]["annotations"] == {MANAGED: "true"}

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.items import CLAIMS
 from kubeproof.conformance.systems.kubernetes.model.failover.server import Served, intern_request
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.bugs import NO_BUGS, Bugs
-from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.controller import Controller, Step
 from kubeproof.impl.client.process import answered, named
 from kubeproof.impl.client.requests import LEASES, NODES, PERSISTENT_VOLUME_CLAIMS, PODS, Object, Resource, collection_of
 from kubeproof.impl.client.times import micro_timestamp
@@ -36,6 +36,8 @@ from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.node import Machine
 from kubeproof.impl.node.bugs import Bugs as NodeBugs
 from kubeproof.impl.node.containers import Run
+from kubeproof.impl.node.heartbeats import Memory as Registration
+from kubeproof.impl.node.heartbeats import beat
 from kubeproof.impl.node.images import Behaviour
 from kubeproof.impl.node.kubelet import heartbeats, pods_controller
 from kubeproof.impl.node.pods import sync_containers
@@ -214,9 +216,14 @@ def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> SyncRes
 
 
 def report_node(node: str, ask: Ask) -> SyncResult:
-    """Let a kubelet report the status of its node."""
+    """Let a kubelet that has already registered report the status of its node."""
     session = _Session(ask, node)
-    workers = Workers([heartbeats(Machine(node, 1, CAPACITY))], NO_BUGS)
+    machine = Machine(node, 1, CAPACITY)
+
+    def report(view: View, _memory: None, key: Key, now: float) -> Step:
+        return beat(machine, view, Registration(lease=node, reported=now), key, now)
+
+    workers = Workers([heartbeats(machine)._replace(reconcile=report)], NO_BUGS)
     workers.view = session
     for _ in answered(workers.work_on(0, Key("", node), NOW, f"kubelet/{node}"), session.send):
         pass
