@@ -84,12 +84,11 @@ def _start_attacher(attempt: Attempt) -> Steps:
                 reconciler.actual.mark_attached(Placement(placement.disk, holder), volume)
             yield from reconciler.attach(placement, volume)
             return
-    placement = _find_placement(view, view.get(ATTACHMENTS, Key("", name)))
-    if placement:
+    if unneeded := _find_placement(view, view.get(ATTACHMENTS, Key("", name))):
         belief = Belief(is_certain=False, is_listed=False, seems_mounted=False, unneeded_since=attempt.now - UNMOUNT_MAX_S)
-        actual = ActualState(frozenset({(placement, belief)}))
+        actual = ActualState(frozenset({(unneeded, belief)}))
         memory = Memory(attempt.now, mounted=frozenset(list_mounted(node) if node else ()), actual=actual)
-        yield from Reconciler(view, memory, attempt.now).detach(placement)
+        yield from Reconciler(view, memory, attempt.now).detach(unneeded)
 
 
 def _start_reporter(attempt: Attempt) -> Steps:
