@@ -8,6 +8,7 @@ import msgspec
 import pytest
 from msgspec import structs
 
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare
@@ -26,7 +27,7 @@ from tools.corpus.isolation import is_apart
 from tools.corpus.loop import Loop
 from tools.corpus.material import MATERIALS, RELEASE
 from tools.corpus.reads import Reads
-from tools.corpus.recording import record_twice
+from tools.corpus.recording import read_version, record_twice
 from tools.corpus.selection import reduce_trial
 from tools.corpus.slots import locate
 
@@ -48,7 +49,7 @@ def generate_roles(folder, seed, hash_seed):
     options = ["--step", "generate", "--candidates", "30", "--seed", str(seed), "--folder", str(folder)]
     environment = os.environ | {"PYTHONHASHSEED": str(hash_seed)}
     subprocess.run([sys.executable, "-m", "tools.corpus", "roles", *options], cwd=ROOT, env=environment, check=True)
-    return Loop("roles", folder).read_cases()
+    return Loop("roles", folder, Branches()).read_cases()
 
 
 @pytest.fixture(scope="module")
@@ -158,6 +159,7 @@ SPREAD = {"topologyKey": "topology.kubernetes.io/zone", "nodeAffinityPolicy": "I
         ("nodes", "Node", {"metadata": {"labels": {"topology.kubernetes.io/region": None}}}),
         ("daemonset", "DaemonSet", {"spec": {"template": {"spec": {"nodeSelector": None}}}}),
         ("volumes", "PersistentVolume", {"spec": {"storageClassName": None}}),
+        ("volumes", "PersistentVolumeClaim", {"spec": {"storageClassName": ""}}),
         ("volumes", "StorageClass", {"metadata": {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}),
         ("roles", "ClusterRole", {"metadata": {"name": "view"}}),
         ("roles", "ClusterRole", {"aggregationRule": {"clusterRoleSelectors": [{}]}}),
@@ -198,7 +200,7 @@ def test_a_differing_case_joins_the_corpus_after_the_repair(plant, monkeypatch, 
     revealing = record(make_case("roles", creation, deletion, [], name="revealing"))
     plant(watches=miss_changes(lambda change: not change.new))
     racing = [structs.replace(each, name="racing") for each in (revealing, record(make_case("roles", creation, deletion, [])))]
-    loop = Loop("roles", tmp_path)
+    loop = Loop("roles", tmp_path, Branches())
 
     recordings = {"plain": [plain] * 2, "revealing": [revealing] * 2, "racing": racing, "single": [plain]}
     assert not loop.compare(recordings, VERSION, replaces_corpus=False)
@@ -218,3 +220,46 @@ def test_a_differing_case_joins_the_corpus_after_the_repair(plant, monkeypatch, 
     assert loop.compare_again()
     assert msgspec.to_builtins([*files.read_shipped("roles")]) == msgspec.to_builtins([plain, revealing])
     assert not (tmp_path / "differing/roles.jsonl").exists()
+
+
+@pytest.fixture
+def renew(monkeypatch, tmp_path, capsys):
+    """Compare some recordings, and return whether all is well, the names of the shipped cases, and the output."""
+    monkeypatch.setattr(files, "SHIPPED", tmp_path / "shipped")
+
+    def run(recorded, lost=(), version=VERSION):
+        recordings = {recording.name: [recording] * 2 for recording in recorded} | {name: [] for name in lost}
+        is_well = Loop("roles", tmp_path, Branches()).compare(recordings, version, replaces_corpus=True)
+        names = [recording.name for recording in files.read_shipped("roles")] if files.SHIPPED.exists() else []
+        return is_well, names, capsys.readouterr().out
+
+    return run
+
+
+def test_poor_cases_do_not_replace_good_ones(renew):
+    poor = record(make_case("roles", [Create(PART), Create(SUM)], name="poor"))
+    good = record(make_case("roles", *poor.steps, [Delete("ClusterRole", "zzns-part1")], [Create(PART)], name="good"))
+    assert renew([poor])[:2] == (True, ["poor"])
+    assert renew([good])[:2] == (True, ["good"])
+
+    is_well, names, output = renew([poor])
+    assert (is_well, names) == (False, ["good"])
+    assert "the corpus stays as it is, since the cases that agree cover only" in output
+
+    assert renew([good], version="v1.36.0")[:2] == (True, ["good"])
+    is_well, names, output = renew([poor, good])
+    assert (is_well, names) == (False, ["good"])
+    assert f"it has the answers of v1.36.0, which is newer than {VERSION}" in output
+
+
+def test_a_run_that_has_dropped_its_cases_fails(renew):
+    is_well, names, output = renew([], lost=["late"])
+    assert (is_well, names) == (False, [])
+    assert "too many cases were dropped" in output
+
+
+def test_an_unsupported_release_is_rejected_before_any_work(monkeypatch):
+    monkeypatch.setattr("tools.corpus.recording.require_executables", lambda: None)
+    monkeypatch.setattr(subprocess, "run", lambda *_, **__: subprocess.CompletedProcess([], 0, "Kubernetes v1.29.0\n"))
+    with pytest.raises(InvalidInput, match=r"kube-apiserver --version: expected 1\.34.*got 'v1\.29\.0'"):
+        read_version()

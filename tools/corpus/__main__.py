@@ -7,14 +7,14 @@ steps:
   record    renew the corpus with the cases that were generated last
   recheck   compare the saved differing cases again. Those that agree now join the corpus
 
-The exit code is 1 if the reference has differed or crashed.
+The exit code is 1 if the reference has differed or crashed, if many cases were dropped, or if the new ones are too poor to
+replace the corpus.
 """
 
 from __future__ import annotations
 
 import argparse
 import gc
-import subprocess
 import sys
 from functools import partial
 from pathlib import Path
@@ -39,32 +39,31 @@ def main() -> int:
     branches.install(MEASURED)  # It rewrites the reference while that is imported.
     from kubeproof.conformance.conform.corpus.programs import Programs
     from kubeproof.conformance.conform.corpus.recorder import record_cases
-    from kubeproof.conformance.conform.real.control_plane import require_executables
     from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.run.verdict import InvalidInput
     from tools.corpus.loop import Loop
     from tools.corpus.material import MATERIALS
-    from tools.corpus.recording import record_twice
+    from tools.corpus.recording import read_version, record_twice
 
     gc.freeze()
     gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
     options = _parse_options([*MATERIALS])
-    loops = [Loop(family, options.folder) for family in (MATERIALS if "all" in options.families else options.families)]
+    families = MATERIALS if "all" in options.families else dict.fromkeys(options.families)
+    loops = [Loop(family, options.folder, branches) for family in families]
     if options.step == "recheck":
         return _decide([loop.compare_again() for loop in loops])
     results = []
     try:
-        if options.step != "generate":
-            require_executables()
+        version = "" if options.step == "generate" else read_version()
         if options.step != "record":
-            results += [loop.generate(options.seed, branches, options.candidates, options.cases) for loop in loops]
+            results += [loop.generate(options.seed, options.candidates, options.cases) for loop in loops]
         if options.step != "generate":
             cases = {loop: loop.read_cases() for loop in loops}
             record = partial(record_cases, programs=Programs(), limits=Limits())
             recordings = record_twice([case for some in cases.values() for case in some], record)
             for loop, some in cases.items():
                 own = {case.name: recordings[case.name] for case in some}
-                results.append(loop.compare(own, _read_version(), replaces_corpus=options.step != "try"))
+                results.append(loop.compare(own, version, replaces_corpus=options.step != "try"))
     except (InvalidInput, FileNotFoundError) as error:
         print(error, file=sys.stderr)
         return INVALID_INPUT
@@ -80,11 +79,6 @@ def _parse_options(families: list[str]) -> argparse.Namespace:
     parser.add_argument("--cases", type=int, help="how many are chosen of each family at most; by default, as in families.yaml")
     parser.add_argument("--folder", type=Path, default=ROOT / "build/corpus", help="for the cases, crashes and differences")
     return parser.parse_args()
-
-
-def _read_version() -> str:
-    """Return the version of the real programs, such as v1.34.3."""
-    return subprocess.run(["kube-apiserver", "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
 
 
 def _decide(results: list[bool]) -> int:

@@ -1,7 +1,7 @@
 """Runs a case again under other circumstances, and finds the first step that they change.
 
-Real programs choose other names, take time, and start at another moment. A step that depends on any of that has no single right
-answer. A reversed condition, on the other hand, should change a step.
+Real programs choose other names, take time, start at another moment, and have races (races.py). A step that depends on any of
+that has no single right answer. A reversed condition, on the other hand, should change a step.
 """
 
 from __future__ import annotations
@@ -11,12 +11,14 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Moments, Observation
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
-from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CHANCE, USUAL_CLOCK, Chance, play
+from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CHANCE, USUAL_CLOCK, Chance, ReferenceRun
 from tools.corpus.branches import Branches
 from tools.corpus.crashes import Crash, catch_crashes
 from tools.corpus.experiment import Trial
 from tools.corpus.material import RELEASE
+from tools.corpus.races import ContraryRun
 
 REVERSALS_MAX = 5000
 """A controller that looks at all nodes each second takes one branch hundreds of times."""
@@ -28,6 +30,7 @@ class Circumstances(NamedTuple):
     chance: Chance = USUAL_CHANCE
     clock: Sequence[Moments] = USUAL_CLOCK
     namespace: str = OWN
+    run: type[ReferenceRun] = ReferenceRun
 
 
 def _shift_clock(shift_s: float, startup_s: float, shortening_s: float) -> list[Moments]:
@@ -39,10 +42,14 @@ def _shift_clock(shift_s: float, startup_s: float, shortening_s: float) -> list[
 
 
 USUAL = Circumstances()
-HOSTILE = Circumstances(Chance(1, is_slow=True), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other1")
+HOSTILE = Circumstances(Chance(1, is_slow=True), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other1", ContraryRun)
 """It changes everything at once, and so reveals most of what depends on chance."""
-FURTHER = tuple(Circumstances(Chance(seed), _shift_clock(seed * 3600, seed % 3, 0), f"other{seed}") for seed in range(2, 6))
-"""Each further run halves the chance that a tie of two stays hidden."""
+FURTHER = tuple(
+    Circumstances(Chance(seed, is_slow=seed == 3), _shift_clock(seed * 3600, seed % 3, 0), f"other{seed}", run)
+    for seed, run in enumerate((ContraryRun, ReferenceRun, ReferenceRun, ReferenceRun), 2)
+)
+"""Each further run halves the chance that a tie of two stays hidden. The first is only contrary and the second only slow, since
+components that react to each action by itself have fewer races."""
 
 
 def count_steady_steps(trial: Trial, others: Sequence[Circumstances]) -> int:
@@ -67,9 +74,14 @@ def find_changed_step(case: Case, expected: Sequence[Observation], circumstances
     seen: list[Observation] = []
 
     def observe() -> Iterator[Observation]:
-        for observation in play(case, RELEASE, *circumstances):
-            seen.append(observation)
-            yield observation
+        chance, clock, namespace, make_run = circumstances
+        run = make_run(FAMILIES[case.family], RELEASE, chance, clock, namespace)
+        for actions in case.steps:
+            run.begin()
+            for action in actions:
+                run.perform(action)
+            seen.append(run.finish())
+            yield seen[-1]
 
     try:
         with catch_crashes():

@@ -108,9 +108,11 @@ families:
     starts:
       - - *node-1
         - *node-2
-        - kind: DaemonSet
+        - &daemon-set
+          kind: DaemonSet
           metadata: {name: web}
           spec: {selector: *selector, template: {<<: *template, spec: {containers: *containers, nodeSelector: *own}}}
+      - [*node-1, *daemon-set]  # With more nodes, the order of a map decides where an update begins, and a case ends there.
     later: [*node-3, *running-a]
 
   replicaset:

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
 from tools.corpus.branches import Branches
-from tools.corpus.goals import OUTCOME, REVERSAL, WEIGHTS, Goal
+from tools.corpus.goals import OUTCOME, REVERSAL, WEIGHTS, Goal, weigh
 from tools.corpus.material import MATERIALS
 from tools.corpus.search import Search
-from tools.corpus.selection import choose, reduce_all, reduce_crash
+from tools.corpus.selection import choose, reduce_all, reduce_crash, try_case
 
 CANDIDATES_PER_CASE = 20
 
@@ -30,6 +30,12 @@ def generate(family: str, seed: int, branches: Branches, candidates: int | None 
     trials = reduce_all(choose(search.kept, count or MATERIALS[family].cases), branches)
     crashes = {text: reduce_crash(case, text, branches) for text, case in search.crashes.items()}
     return Generated([trial.case for trial in trials], {goal for trial in trials for goal in trial.goals}, crashes)
+
+
+def weigh_cases(cases: Iterable[Case], branches: Branches) -> int:
+    """Return how much the goals of some cases count together. Reversals are left out, since each would cost a run."""
+    trials = [try_case(case, branches) for case in cases]
+    return weigh({goal for trial in trials if trial for goal in trial.goals})
 
 
 def describe_coverage(family: str, goals: set[Goal], branches: Branches) -> Iterator[str]:

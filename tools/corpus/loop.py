@@ -1,4 +1,4 @@
-"""The steps of `make corpus` for one family. Each prints what it has found, and returns whether the reference was right."""
+"""The steps of `make corpus` for one family. Each prints what it has found, and returns whether all is well."""
 
 from __future__ import annotations
 
@@ -15,28 +15,34 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
 from kubeproof.impl.release import Release
 from tools.corpus.branches import Branches
-from tools.corpus.generation import describe_coverage, generate
+from tools.corpus.generation import describe_coverage, generate, weigh_cases
 from tools.corpus.recording import Comparison, compare_all, describe_differences
+
+DROPPED_SHARE_MAX = 0.25
+"""Races that the generator misses cost far fewer cases. Beyond this share, a run says too little about the reference."""
+KEPT_WEIGHT_MIN = 0.9
+"""New cases replace the shipped ones only if their goals have this share of the weight, since no two seeds reach the same."""
 
 
 class Loop:
     """It keeps its files in `cases`, `crashes` and `differing` under a folder."""
 
-    def __init__(self, family: str, folder: Path) -> None:
+    def __init__(self, family: str, folder: Path, branches: Branches) -> None:
         self._family = family
+        self._branches = branches
         self._cases, self._crashes, self._differing = (
             folder / name / f"{family}.jsonl" for name in ("cases", "crashes", "differing")
         )
 
-    def generate(self, seed: int, branches: Branches, candidates: int | None, count: int | None) -> bool:
+    def generate(self, seed: int, candidates: int | None, count: int | None) -> bool:
         """Write new cases, and those on which the reference crashes."""
-        cases, goals, crashes = generate(self._family, seed, branches, candidates, count)
+        cases, goals, crashes = generate(self._family, seed, self._branches, candidates, count)
         encoder = msgspec.json.Encoder(order="deterministic")
         _write(self._cases, encoder.encode_lines(cases))
         _write(self._crashes, encoder.encode_lines(crashes.values()))
         for text, case in crashes.items():
             print(f"\nThe reference crashes: {text} ({self._crashes})", *describe_case(case), "", sep="\n  ")
-        coverage = ", ".join(describe_coverage(self._family, goals, branches))
+        coverage = ", ".join(describe_coverage(self._family, goals, self._branches))
         print(f"{self._family}: {format_count(len(cases), 'case')} in {self._cases}\n  {coverage}", flush=True)
         return not crashes
 
@@ -47,9 +53,17 @@ class Loop:
     def compare(self, recordings: dict[str, list[Recording]], version: str, *, replaces_corpus: bool) -> bool:
         """Compare new recordings, and save those that differ in place of the former ones."""
         comparison = compare_all(recordings, Release.parse(version))
+        is_well = self._report(comparison, version)
+        if len(comparison.dropped) > DROPPED_SHARE_MAX * len(recordings):
+            print(f"{self._family}: too many cases were dropped. If the machine was busy, record them again (STEP=record)")
+            is_well = False
         if replaces_corpus and comparison.agreeing:
+            if loss := self._describe_loss(comparison.agreeing, version):
+                path = files.get_shipped_path(self._family)
+                print(f"{self._family}: the corpus stays as it is, since {loss}. To replace it anyway, delete {path}")
+                return False
             files.write_shipped(self._family, comparison.agreeing, version)
-        return self._report(comparison, version)
+        return is_well
 
     def compare_again(self) -> bool:
         """Compare the saved recordings after a repair. Those that agree now join the corpus."""
@@ -57,8 +71,7 @@ class Loop:
             print(f"{self._family}: no differing case is saved in {self._differing}")
             return True
         version, saved = _decode(self._differing.read_bytes())
-        path = files.get_shipped_path(self._family)
-        shipped_version, shipped = _decode(gzip.decompress(path.read_bytes())) if path.exists() else (version, [])
+        shipped_version, shipped = self._read_shipped() or (version, [])
         recordings = defaultdict(list)
         for recording in saved:
             recordings[recording.name].append(recording)
@@ -69,6 +82,18 @@ class Loop:
             by_name = {recording.name: recording for recording in (*shipped, *comparison.agreeing)}
             files.write_shipped(self._family, [*by_name.values()], version)
         return self._report(comparison, version)
+
+    def _read_shipped(self) -> tuple[str, Sequence[Recording]] | None:
+        path = files.get_shipped_path(self._family)
+        return _decode(gzip.decompress(path.read_bytes())) if path.exists() else None
+
+    def _describe_loss(self, recordings: Sequence[Recording], version: str) -> str:
+        """Return why these recordings are worse than the shipped ones, or "" if they are not."""
+        shipped_version, shipped = self._read_shipped() or (version, [])
+        if Release.parse(version).minor < Release.parse(shipped_version).minor:
+            return f"it has the answers of {shipped_version}, which is newer than {version}"
+        new, old = weigh_cases(recordings, self._branches), weigh_cases(shipped, self._branches)
+        return f"the cases that agree cover only {new / old:.0%} as much" if new < KEPT_WEIGHT_MIN * old else ""
 
     def _report(self, comparison: Comparison, version: str) -> bool:
         differing = [recording for _, copies in comparison.differing for recording in copies]

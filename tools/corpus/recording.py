@@ -6,11 +6,14 @@ the case has a single right answer.
 
 from __future__ import annotations
 
+import subprocess
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
@@ -33,6 +36,17 @@ class Comparison:
     """The cases whose two recordings differ from the reference in the same step and place."""
     dropped: list[str] = field(default_factory=list)
     """The names of all others."""
+
+
+def read_version() -> str:
+    """Return the version of the real programs, such as v1.34.3. Raises InvalidInput if the reference cannot stand for it."""
+    require_executables()
+    version = subprocess.run(["kube-apiserver", "--version"], capture_output=True, text=True, check=True).stdout.split()[-1]
+    try:
+        Release.parse(version)
+    except ValueError as error:
+        raise InvalidInput("kube-apiserver --version", None, str(error)) from error
+    return version
 
 
 def record_twice(cases: Sequence[Case], record: Record) -> dict[str, list[Recording]]:

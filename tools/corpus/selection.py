@@ -78,7 +78,7 @@ def reduce_trial(trial: Trial, goals: Collection[Goal], branches: Branches) -> T
     accepted = [trial.cut(max(trial.goals[goal] for goal in goals) + 1)]
 
     def check(case: Case) -> Case | None:
-        smaller = _try(case, branches)
+        smaller = try_case(case, branches)
         if smaller is None or not needed <= smaller.goals.keys():
             return None
         if smaller.observations == accepted[-1].observations:  # It has only omitted what the API server fills in.
@@ -115,6 +115,13 @@ def name_case(case: Case) -> Case:
     return structs.replace(case, name=f"{case.family}-{sha256(encode(case.steps).encode()).hexdigest()[:6]}")
 
 
+def try_case(case: Case, branches: Branches) -> Trial | None:
+    """Run a case. Return None if it has an invalid object, or if the reference crashes."""
+    with suppress(Crash):
+        return repeat(case, branches)
+    return None
+
+
 def _hand_over(branch: int, done: Sequence[Trial], branches: Branches) -> bool:
     """Return whether a reduced trial shows a reversal, too. The search credits only the first that does, but mostly many do."""
     heirs = sorted((trial for trial in done if (OUTCOME, branch) in trial.goals), key=lambda trial: _count_cost(trial.case))
@@ -129,16 +136,10 @@ def _hand_over(branch: int, done: Sequence[Trial], branches: Branches) -> bool:
 def _await_timer(trial: Trial, branches: Branches) -> Trial:
     """Add a step without actions if the components write in it. That shows what the last action has set going."""
     if len(trial.case.steps) < STEPS_MAX:
-        longer = _try(structs.replace(trial.case, steps=[*trial.case.steps, []]), branches)
+        longer = try_case(structs.replace(trial.case, steps=[*trial.case.steps, []]), branches)
         if longer and longer.observations[-1].changes and _is_steady(longer, (HOSTILE, FURTHER[0])):
             return longer._replace(goals=longer.goals | trial.goals)
     return trial
-
-
-def _try(case: Case, branches: Branches) -> Trial | None:
-    with suppress(Crash):
-        return repeat(case, branches)
-    return None
 
 
 def _is_steady(trial: Trial, others: Sequence[Circumstances]) -> bool:

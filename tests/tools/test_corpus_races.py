@@ -1,0 +1,105 @@
+"""A generated case ends before a step on which real programs give either answer."""
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch
+from kubeproof.impl.apiserver.patches.merge import merge_patched
+from tests.sampling import sample
+from tools.corpus.branches import Branches
+from tools.corpus.chance import FURTHER, HOSTILE, count_steady_steps
+from tools.corpus.experiment import repeat
+from tools.corpus.material import MATERIALS
+
+
+def make(family, kind, name="", **parts):
+    """Create the first object of a kind that a family has, with some changes."""
+    value = next(value for value in MATERIALS[family].objects if value["kind"] == kind)
+    return Create(merge_patched(merge_patched(value, parts), {"metadata": {"name": name}} if name else {}))
+
+
+def start(family, number=0):
+    return [*map(Create, MATERIALS[family].starts[number])]
+
+
+def list_steady(family, *steps):
+    """Return whether each step is kept."""
+    case = Case("", family, [*steps])
+    trial = repeat(case, Branches())
+    assert [*map(len, trial.case.steps)] == [*map(len, steps)]
+    count = count_steady_steps(trial, [HOSTILE, *FURTHER])
+    return [step < count for step in range(len(steps))]
+
+
+@pytest.mark.parametrize("family", sample(MATERIALS, quick=["scheduler-volumes"]))
+def test_the_first_objects_have_no_race(family):
+    for number in range(len(MATERIALS[family].starts)):
+        assert list_steady(family, start(family, number)) == [True], number
+
+
+@pytest.mark.parametrize("rival", ["ReplicaSet", "ReplicationController"])
+def test_two_owners_compete_for_an_orphan(rival):
+    owners = [make("replicaset", "ReplicaSet"), make("replicaset", rival, "rival")]
+    orphan = make("replicaset", "Pod")
+    assert list_steady("replicaset", [orphan, owners[0]]) == [True]
+    assert list_steady("replicaset", [orphan, *owners]) == [False]
+
+
+def test_two_budgets_match_one_pod():
+    rival, failure = make("disruption", "PodDisruptionBudget", "rival"), [Delete("Pod", "a")]
+    assert list_steady("disruption", start("disruption"), failure) == [True, True]
+    assert list_steady("disruption", [*start("disruption"), rival], failure) == [True, False]
+
+
+def test_the_user_writes_a_status_after_waking_its_controller():
+    done = make("job", "Job", status={"succeeded": 3})
+    assert list_steady("job", [done]) == [True]
+    assert list_steady("job", [], [done]) == [True, False]
+
+
+def test_an_orphan_has_a_finalizer_when_the_job_controller_starts():
+    selected = {
+        "manualSelector": True,
+        "selector": {"matchLabels": {"app": "web"}},
+        "template": {"metadata": {"labels": {"app": "web"}}},
+    }
+    orphan = make("job", "Pod", metadata={"finalizers": ["batch.kubernetes.io/job-tracking"]})
+    assert list_steady("job", [orphan]) == [True]
+    assert list_steady("job", [orphan, make("job", "Job", spec=selected)]) == [False]
+
+
+@pytest.mark.parametrize(("nodes", "is_kept"), [(1, True), (2, False)])
+def test_a_map_decides_which_node_is_updated(nodes, is_kept):
+    *all_nodes, daemon_set = start("daemonset")
+    ready = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+    starts = [Patch("Pod", f"web-~{number + 1}", ready, "status") for number in range(nodes)]
+    update = Patch("DaemonSet", "web", {"spec": {"template": {"metadata": {"labels": {"version": "v2"}}}}})
+    assert list_steady("daemonset", [*all_nodes[:nodes], daemon_set], starts, [update]) == [True, True, is_kept]
+
+
+@pytest.mark.parametrize(("pods", "is_kept"), [(3, True), (4, False)])
+def test_a_map_decides_which_slice_holds_an_endpoint(pods, is_kept):
+    node, _pod, service = start("endpoints")
+    running = [make("endpoints", "Pod", f"p{number}", status={"podIP": f"10.1.0.{number + 1}"}) for number in range(pods)]
+    assert list_steady("endpoints", [node, *running, service]) == [is_kept]
+
+
+def test_the_scheduler_decides_before_a_volume_is_available():
+    node, _other, waiting, volume, claim, pod = start("scheduler-volumes", 1)
+    assert list_steady("scheduler-volumes", [node, waiting, claim], [volume], [pod]) == [True, True, True]
+    assert list_steady("scheduler-volumes", [node, waiting, claim], [volume, pod]) == [True, False]
+
+
+def test_the_protection_of_a_claim_races_the_binder():
+    deletion = Delete("PersistentVolumeClaim", "data")
+    assert list_steady("volumes", start("volumes"), [deletion]) == [True, True]
+    assert list_steady("volumes", [*start("volumes"), deletion]) == [False]
+
+
+def test_another_case_makes_the_scheduler_retry_a_pod():
+    """The deletion of a node wakes no pod that an anti-affinity has rejected, although that pod fits from then on."""
+    node, _, neighbour, running, *_ = start("scheduler", 1)
+    term = {"labelSelector": {"matchLabels": {"app": "web"}}, "topologyKey": "topology.kubernetes.io/zone"}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    first = [node, neighbour, running, make("scheduler", "Pod", spec={"affinity": affinity})]
+    assert list_steady("scheduler", first, [Delete("Pod", "a", {"gracePeriodSeconds": 0})]) == [True, True]
+    assert list_steady("scheduler", first, [Delete("Node", "zzns-n1")]) == [True, False]

@@ -1,0 +1,124 @@
+"""Runs a case so that each race goes the other way than it usually does on the reference.
+
+The reference does one thing after the other, and always in the same order. Kubernetes has concurrent workers, iterates over maps,
+and runs a case beside dozens of others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from functools import cache, partial
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Observation
+from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family
+from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
+from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.client.controller import Change, Controller, Watched
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Handle, Requests
+from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, create, delete_by_name
+from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.client.workers import Workers
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from kubeproof.impl.controllers import endpoint_slice_mirroring as mirroring
+from kubeproof.impl.controllers.adoption import labels_of
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.daemon_set import daemon_set
+from kubeproof.impl.controllers.disruption import disruption_controller
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.job import job_controller
+from kubeproof.impl.release import Release
+from tools.corpus.isolation import DOMAINS
+
+FOREIGN = "-witness"
+"""A session does not observe the node whose name ends so."""
+ROOMY = {"allocatable": {"cpu": "64", "memory": "256Gi", "pods": "110"}}
+
+
+class ContraryRun(ReferenceRun):
+    """Controllers, their keys and their ties have the reverse order. The scheduler precedes them, and sees a foreign node."""
+
+    _manager: ControllerManager | None = None
+
+    def begin(self) -> None:
+        """Start the next step."""
+        super().begin()
+        if self._step == 0 and self.session.family.has_scheduler:
+            self._add_foreign_node()
+        # In a cold step, the recorder starts the scheduler after the controllers. In any other, it may be the faster one.
+        if self._step not in COLD_STEPS and (manager := self._manager):
+            self._processes.stop(CONTROLLER_MANAGER)
+            self._processes.start(CONTROLLER_MANAGER, lambda *_: manager)
+
+    def finish(self) -> Observation:
+        """Let the rest of the step pass. Raises Unrest."""
+        if self._step not in COLD_STEPS:
+            self._disturb_scheduler()
+        return super().finish()
+
+    def _start_components(self) -> None:
+        super()._start_components()
+        if self.session.family.controllers:
+            self._processes.start(CONTROLLER_MANAGER, self._make_manager)
+        self._disturb_scheduler()
+
+    def _make_manager(self, handle: Handle, notify: Callable[[], None]) -> ControllerManager:
+        self._manager = _ContraryManager(_find_contrary(self.session.family), handle, notify, self._release)
+        return self._manager
+
+    def _disturb_scheduler(self) -> None:
+        """Let another case add a node once the scheduler has decided. It then retries the pods that it has rejected."""
+        if self.session.family.has_scheduler:
+            self._processes.converge(syncs=True)
+            self.handle(delete_by_name(NODES.path("", self.session.namespace + FOREIGN)))
+            self._add_foreign_node()
+
+    def _add_foreign_node(self) -> None:
+        metadata = {"name": self.session.namespace + FOREIGN, "labels": dict.fromkeys(DOMAINS, "foreign")}
+        self.handle(create(NODES.path(""), {"metadata": metadata, "status": ROOMY}))
+
+
+class _ContraryManager(ControllerManager):
+    def __init__(self, controllers: Sequence[Controller], handle: Handle, notify: Callable[[], None], release: Release) -> None:
+        super().__init__(controllers, handle, notify, release=release)
+        self.workers = _ContraryWorkers(controllers, release=release)
+        self.view = self.workers.view
+
+
+class _ContraryWorkers(Workers):
+    def work(self, now: float, user_agent: str) -> Requests:
+        for worker in self._workers:
+            for key in reversed([*worker.queue.take(now)]):
+                worker.queue.add(key)
+        return super().work(now, user_agent)
+
+
+def _find_contrary(family: Family) -> list[Controller]:
+    return [_make_contrary().get(usual.name, usual) for usual in reversed(find_controllers(family, is_reversed=True))]
+
+
+@cache
+def _make_contrary() -> dict[str, Controller]:
+    """Return the controllers that go by the order of a map. The ties of a ReplicaSet go by uids, which the seed varies."""
+    disruption = disruption_controller(AS_RELEASED)
+    controllers = (
+        daemon_set(_pick_last, OPTIONS.hashed),
+        job_controller(_pick_last),
+        endpoint_slices(OPTIONS, _pick_last, pick_slices=_pick_last, pick_families=_pick_last, bugs=AS_RELEASED),
+        mirroring.ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(mirroring.reconcile, pick=_pick_last)),
+        disruption._replace(watches=(*disruption.watches, Watched(PODS, _find_all_budgets))),
+    )
+    return {controller.name: with_events(controller) for controller in controllers}
+
+
+def _pick_last(candidates: Sequence[Any], count: int) -> Sequence[Any]:
+    return candidates[::-1][:count]
+
+
+def _find_all_budgets(view: View, change: Change) -> Iterator[Hashable]:
+    """Kubernetes wakes any one of the budgets that match a pod. If waking the others changes a step, that choice matters."""
+    for budget in view.all(POD_DISRUPTION_BUDGETS):
+        if selector_of(budget["spec"].get("selector")).matches(labels_of(change.value)):
+            yield key_of(budget)
