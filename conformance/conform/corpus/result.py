@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, build_replay_command
 from kubeproof.conformance.conform.corpus.programs import Programs
-from kubeproof.conformance.conform.corpus.recorder import record_cases
+from kubeproof.conformance.conform.corpus.recorder import Loss, Unrecorded, record_cases
 from kubeproof.conformance.conform.corpus.selection import CORPUS, is_custom, list_missing_families, read_cases
 from kubeproof.conformance.conform.corpus.trial import REPETITIONS, Deviation, Record, Runs, Trial, needs_program
 from kubeproof.conformance.conform.reference import is_modelled
@@ -181,9 +181,10 @@ class _Check:
 
     def _name_differences(self) -> None:
         """Account for a program whose release has no recorded answers."""
+        nearest = self.choice.model if self.choice.is_known else RECORDED
         reason = (
             f"the corpus has the answers of an unmodified Kubernetes {RECORDED} with its default features, so a difference "
-            f"of this program may be intended; with `corpus --release {self.choice.model}`, each counts as a violation"
+            f"of this program may be intended; with `corpus --release {nearest}`, each counts as a violation"
         )
         self.account.outside[SAME_OUTCOMES.id] = reason
         self.details.notes.insert(0, reason)
@@ -293,13 +294,14 @@ class _Check:
 
 
 def _explain_problems(undecided: Iterable[Runs]) -> Iterator[Gap]:
-    """Yield a gap for each reason why some of these cases lack a fair run."""
-    names = defaultdict[str, list[str]](list)
+    """Yield a gap for each sort of loss among these cases. It gives one reason, since each crash has other last words."""
+    problems = defaultdict[Loss, list[Unrecorded]](list)
     for runs in undecided:
         if runs.problems:
-            names[runs.problems[-1].reason].append(runs.case.name)
-    for reason, cases in names.items():
-        yield Gap(GapKind.FAILED_WORK, f"{format_count(len(cases), 'case')}, such as {cases[0]}, could not be run: {reason}")
+            problems[runs.problems[-1].loss].append(runs.problems[-1])
+    for similar in problems.values():
+        example = f"{similar[0].case.name}: {similar[0].reason}"
+        yield Gap(GapKind.FAILED_WORK, f"{format_count(len(similar), 'case')} could not be run, such as {example}")
 
 
 def _group_by_place(deviations: Sequence[Deviation]) -> list[list[Deviation]]:
