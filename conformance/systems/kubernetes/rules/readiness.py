@@ -162,6 +162,31 @@ def _omit_stranded(objects: Objects, service: Object, addresses: list[str]) -> l
     return [address for address in addresses if address not in stranded]
 
 
+def _ends_unnoticed(write: Write) -> bool:
+    if write.old is None or write.new is None or has_ended(write.old) or not has_ended(write.new):
+        return False
+    has_same_addresses = at(write.old, "status", "podIPs") == at(write.new, "status", "podIPs")
+    return has_same_addresses and has(write.old, "Ready") == has(write.new, "Ready")
+
+
+def find_unnoticed_ends(history: History) -> set[str]:
+    """Return the uids of the pods that have ended without a change of their readiness or addresses, and are not deleted.
+
+    The phase of a pod wakes no Service (k8s.io/endpointslice, util/controller_utils.go, podEndpointsChanged).
+    """
+    writes = [write for write in history.writes if write.kind == "pods"]
+    deleted = {uid(write.value) for write in writes if is_deleted(write.new)}
+    return {uid(write.value) for write in writes if _ends_unnoticed(write)} - deleted
+
+
+def _is_lingering(history: History, service: Object, address: str) -> bool:
+    """Whether a Service that publishes unready pods may keep an address, since the end of its pod has not woken it."""
+    if not (service["spec"].get("selector") and service["spec"].get("publishNotReadyAddresses")):
+        return False
+    ended = filter(has_ended, history.objects.all("pods", namespace(service)))
+    return any({"ip": address} in items(pod, "status", "podIPs") and uid(pod) in find_unnoticed_ends(history) for pod in ended)
+
+
 def _has_address_for(pod: Object, service: Object) -> bool:
     addresses = [at(pod, "status", "podIP"), *(address["ip"] for address in items(pod, "status", "podIPs"))]
     families = {"IPv6" if ":" in address else "IPv4" for address in addresses if address}
@@ -206,7 +231,8 @@ def _allow_for_closed_namespace(checks: Iterator[Check], service: Object, histor
 @converged("services", "pods", "nodes", "endpoints", "endpointslices", source=SLICES_PAGE)
 def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
     """The Endpoints and EndpointSlices of a Service have the addresses of its ready pods, each once, and no others as ready.
-    Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods."""
+    Without a selector, the slices mirror the Endpoints. Otherwise traffic goes to the wrong pods. As released, a Service that
+    publishes unready pods may keep one that has ended while it was unready."""
     objects = history.objects
 
     def check(service: Object) -> Iterator[Check]:
@@ -225,6 +251,9 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
         families = [family] if spec.get("selector") else ["IPv4", "IPv6"]  # Mirroring ignores those of the Service.
         ready = sorted(address for type_ in families for address in _list_ready_endpoints(objects, service, type_))
+        lingering = {address for address in {*ready, *listed} - {*wanted} if _is_lingering(history, service, address)}
+        ready = [address for address in ready if address not in lingering]
+        listed -= lingering
         if ready != wanted and not (spec.get("selector") and ready == _omit_stranded(objects, service, wanted)):
             yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.

@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     condition,
     controller,
+    finalizers,
     is_deleted,
     items,
     name,
@@ -31,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import make_object_
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.identities import get_target_node
 from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
+from kubeproof.conformance.systems.kubernetes.rules.readiness import find_unnoticed_ends
 from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Check, Mismatch, on
 
 
@@ -110,7 +112,7 @@ def _releases_garbage(write: Write, history: History) -> bool:
 
 def is_deleted_in_foreground(value: Object | None) -> bool:
     """Whether an object is terminating, and waits for its dependents."""
-    return is_deleted(value) and FOREGROUND in items(value, "metadata", "finalizers")
+    return is_deleted(value) and FOREGROUND in finalizers(value)
 
 
 def _list_owner_uids(value: Object | None) -> set[str]:
@@ -135,9 +137,27 @@ def _collects_late_dependent(write: Write, history: History) -> bool:
     return bool(waiting) and all(map(is_late, waiting))
 
 
+def _list_published_pods(value: Object | None) -> set[str]:
+    """Return the uids of the pods that Endpoints or an EndpointSlice list."""
+    subsets = items(value, "subsets")
+    addresses = [
+        address for subset in subsets for field in ("addresses", "notReadyAddresses") for address in items(subset, field)
+    ]
+    return {at(entry, "targetRef", "uid") for entry in (*items(value, "endpoints"), *addresses)}
+
+
+def _withdraws_ended_pods(write: Write, history: History) -> bool:
+    """Whether a Service only loses pods whose end has not woken it."""
+    before = _list_published_pods(write.old)
+    after = _list_published_pods(write.new)
+    return after < before and before - after <= find_unnoticed_ends(history)
+
+
 RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
     "daemon-set-controller": _recounts_nodes,
     "disruption-controller": _recounts_replicas,
+    "endpoint-controller": _withdraws_ended_pods,
+    "endpointslice-controller": _withdraws_ended_pods,
     "generic-garbage-collector": _collects_late_dependent,
     "job-controller": _releases_garbage,
     "statefulset-controller": _repairs_unwatched,
@@ -150,8 +170,8 @@ def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Chec
     """When all events are handled, reconciling an object again changes nothing, now or before its next timer, and no pending
     pod can be scheduled. A periodic pass or a backoff only needs its timer. As released, a budget may miss a change of its
     workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, a restarted Job
-    controller a deleted Job, and the garbage collector a late dependent of an owner in foreground deletion. Otherwise a wake-up
-    is lost or a requeue is dropped, and the change waits for an unrelated event."""
+    controller a deleted Job, a Service the end of an unready pod, and the garbage collector a late dependent of an owner in
+    foreground deletion. Otherwise a wake-up is lost or a requeue is dropped, and the change waits for an unrelated event."""
     for actor, change, after_s in overdue:
         if isinstance(change, str):
             sentence = f"{actor} {change}"

@@ -7,12 +7,13 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import resyncs
+from kubeproof.conformance.systems.kubernetes.rules.readiness import endpoints_are_ready_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
-from kubeproof.conformance.systems.kubernetes.scripted.objects import owner
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Delay, create, delete
+from kubeproof.conformance.systems.kubernetes.scripted.objects import owner, report
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Delay, create, delete, patch
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.impl.client.controller import no_keys
-from kubeproof.impl.client.requests import CONFIG_MAPS, NODES, PODS, SECRETS
+from kubeproof.impl.client.requests import CONFIG_MAPS, NODES, PODS, SECRETS, SERVICES
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
@@ -141,6 +142,27 @@ def test_a_dependent_that_is_observed_after_that_deletion_is_not(is_delayed, mon
     assert find(script) == ""
     monkeypatch.delitem(resyncs.RELEASED_GAPS, "generic-garbage-collector")
     assert "generic-garbage-collector deletes ConfigMap late" in find(script)
+
+
+@pytest.mark.parametrize("actor", ["endpoint-controller", "endpointslice-controller"])
+def test_the_end_of_an_unready_pod_wakes_no_service(actor, monkeypatch):
+    script = SCRIPTS["endpoints"]()._replace(actions=[report("p", "False"), report("p", "False", "Failed")])
+    assert find(script) == ""
+    monkeypatch.delitem(resyncs.RELEASED_GAPS, actor)
+    assert f"{actor} updates" in find(script)
+
+
+@pytest.mark.parametrize(("was_ready", "violated"), [("False", set()), ("True", {"endpoints_are_ready_pods"})])
+def test_a_service_that_publishes_unready_pods_may_keep_only_one_that_ends_unready(was_ready, violated):
+    publish = patch(SERVICES, "web", spec={"publishNotReadyAddresses": True})
+    actions = [report("p", was_ready), publish, report("p", "False", "Failed"), Converge(1)]
+    script = without_events("endpoints", PODS)._replace(rules=[endpoints_are_ready_pods], actions=actions)
+    assert run(script)[-1].violated == violated
+
+
+def test_the_end_of_a_ready_pod_must_wake_its_service():
+    script = without_events("endpoints", PODS)._replace(actions=[report("p", "False", "Failed")])
+    assert "-controller updates Endpoint" in find(script)
 
 
 def test_the_fix_of_stale_claims_needs_no_gap(monkeypatch):
