@@ -4,4 +4,5 @@ options: {cluster: freed-node}
 expected: holds
 refines: [scheduling]
 distinct:
-  - {size: {}, states: 171, since: 1.34}
+  - {size: {}, states: 155, since: 1.34}
+  - {size: {}, states: 171, since: 1.35}

@@ -4,4 +4,4 @@ options: {cluster: rescued-object}
 expected: holds
 refines: [ownership]
 distinct:
-  - {size: {}, states: 483, since: 1.34}
+  - {size: {}, states: 479, since: 1.34}

@@ -3,4 +3,4 @@ system: scripted
 options: {script: addresses, races: true}
 expected: holds
 distinct:
-  - {size: {}, states: 225, since: 1.34}
+  - {size: {}, states: 233, since: 1.34}

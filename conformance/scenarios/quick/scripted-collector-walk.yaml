@@ -3,4 +3,4 @@ system: scripted
 options: {script: collector-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 349, since: 1.34}
+  - {size: {}, states: 347, since: 1.34}

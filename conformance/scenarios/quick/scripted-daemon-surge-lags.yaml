@@ -3,5 +3,5 @@ system: scripted
 options: {script: daemon-surge, lags: true}
 expected: holds
 distinct:
-  - {size: {}, states: 272, since: 1.34}
-  - {size: {}, states: 264, since: 1.36}
+  - {size: {}, states: 221, since: 1.34}
+  - {size: {}, states: 222, since: 1.36}

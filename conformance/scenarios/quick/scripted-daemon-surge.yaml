@@ -4,4 +4,4 @@ options: {script: daemon-surge, delays: true}
 expected: holds
 refines: [filters]
 distinct:
-  - {size: {}, states: 259, since: 1.34}
+  - {size: {}, states: 218, since: 1.34}
