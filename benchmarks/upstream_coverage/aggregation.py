@@ -57,7 +57,8 @@ def compare_metrics(record: Record) -> Iterator[str]:
         target = objects[Key("replicasets.apps", write.key.namespace, spec["scaleTargetRef"]["name"])]
         pods = [value for key, value in objects.items() if value and key.resource == "pods"]
         try:
-            workload = Workload(write.new, pods, status["currentReplicas"], at(target, "status", "replicas"), write.time)
+            # Only the metrics of resources depend on the time.
+            workload = Workload(write.new, pods, status["currentReplicas"], at(target, "status", "replicas"), now=0)
             proposed = proposal(workload, *metrics)
             expected = min(max(proposed.replicas, spec["minReplicas"]), spec["maxReplicas"]), [proposed.status]
         except NoMetric:

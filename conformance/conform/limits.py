@@ -29,6 +29,7 @@ from kubeproof.conformance.operators.limits import HarnessLimit
 from kubeproof.conformance.record.etcd import load
 from kubeproof.conformance.record.kubernetes import retries
 from kubeproof.conformance.run import fault_commands
+from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S
 
 OF_COMPONENTS = (
     HarnessLimit(
@@ -40,9 +41,9 @@ OF_COMPONENTS = (
     HarnessLimit(f"{trial.REPLAYS} replays", "The failure of a generated plan counts as not recurring."),
     HarnessLimit(f"{shrinking.RUNS_MAX} runs", "The shrinking of a generated plan ends."),
     HarnessLimit(
-        f"{stage.STEP_S} s",
+        f"{STEP_S} s",
         f"A step of a case of the corpus ends, so a later write belongs to the next one. If the component was delayed, it still "
-        f"gets {stage.STEP_S - stage.SHORTER_S} s after that.",
+        f"gets {STEP_S - stage.SHORTER_S} s after that.",
     ),
     HarnessLimit(f"over {stage.DELAY_MAX_S} s of delay", "The run of a case is not compared, since the machine was too busy."),
     HarnessLimit(

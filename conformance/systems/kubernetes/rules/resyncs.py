@@ -131,7 +131,7 @@ def _collects_late_dependent(write: Write, history: History) -> bool:
 
     def is_late(owner: str) -> bool:
         unobserved = history.writes[history.observed_at_deletion[owner] :]
-        return any(uid(later.value) == uid(write.old) and owner not in _list_owner_uids(later.old) for later in unobserved)
+        return any(uid(later.value) == uid(write.value) and owner not in _list_owner_uids(later.old) for later in unobserved)
 
     waiting = [owner for owner in named if is_deleted_in_foreground(stored[owner])]
     return bool(waiting) and all(map(is_late, waiting))

@@ -517,7 +517,7 @@ class Execution(Processes):
     def _note_write(self, write: Write) -> None:
         if is_deleted_in_foreground(write.new) and not is_deleted_in_foreground(write.old):
             history = self.history
-            history.observed_at_deletion = {**history.observed_at_deletion, uid(write.new): history.observed}
+            history.observed_at_deletion = {**history.observed_at_deletion, uid(write.value): history.observed}
         self._record_step(WRITE, write, cause=write)
 
     # ---- faults
