@@ -37,6 +37,7 @@ from kubeproof.impl.controllers.garbage_collector import Item as Collected
 from kubeproof.impl.controllers.tokens import Token
 from kubeproof.impl.controllers.volume_binder import Item as Bound
 from kubeproof.impl.node import Kubelet, Machine
+from kubeproof.impl.release import Behaviour, Release
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.queue import QueueState
 from kubeproof.impl.scheduler.scheduler import Scheduler
@@ -65,6 +66,13 @@ def add_resync_rule(script: Script) -> Script:
         return script
     rules = script.rules if resync_changes_nothing in script.hazards else [*script.rules, resync_changes_nothing]
     return script._replace(rules=rules, fixed=script.fixed and add_resync_rule(script.fixed))
+
+
+def _is_polling(controller: Controller, release: Release) -> bool:
+    """Whether a controller may leave known work to a key's timer."""
+    if controller.name == "statefulset-controller":  # Its only timer is that for `minReadySeconds`.
+        return not release.has(Behaviour.STATEFUL_AVAILABILITY_TIMED)
+    return controller.name in POLLING or (bool(controller.starts) and controller.name not in EVENT_DRIVEN)
 
 
 def _list_object_keys(controller: Controller, view: View) -> Iterable[Hashable]:
@@ -152,7 +160,7 @@ class Resync:
             timers = dict(state.queue.waiting)
             memories = dict(state.memory)
             failed = dict(state.queue.failures)
-            polls = controller.name in POLLING or (bool(controller.starts) and controller.name not in EVENT_DRIVEN)
+            polls = _is_polling(controller, view.release)
             for key in _find_keys(controller, view, machine):
                 timer_s = timers.get(key)
                 if timer_s is not None and (timer_s <= SLACK_S or key in failed or polls):

@@ -138,6 +138,11 @@ def test_fresh_seeds_raise_no_alarm(family: str) -> None:
     assert result.verdict is Verdict.HOLDS, result.message
 
 
+def test_a_release_that_polls_for_available_pods_raises_no_alarm() -> None:
+    result = explore("worlds-stateful-set", ["release=1.34", "worlds=50"], Limits())
+    assert result.verdict is Verdict.HOLDS, result.message
+
+
 def repeat(scenario: str, result: Result) -> Result:
     """Run what a result says about its seed."""
     text = " ".join([result.message, *[str(each) for each in result.details.get("evidence") or ()]])
