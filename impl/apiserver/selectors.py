@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.names import is_qualified, is_value
 
 _TERM = re.compile(r"(?:^|,)((?:\([^()]*\)|[^,])*)")
@@ -42,13 +43,11 @@ class Requirement(NamedTuple):
                 return value is None
             case operator:
                 # The API server accepts a node affinity whose bound is no number.
-                if value is None or not (_is_int64(value) and _is_int64(self.values[0])):
+                number = parse_integer(value or "")
+                bound = parse_integer(self.values[0])
+                if number is None or bound is None:
                     return False
-                return int(value) > int(self.values[0]) if operator == ">" else int(value) < int(self.values[0])
-
-
-def _is_int64(text: str) -> bool:
-    return bool(re.fullmatch(r"[-+]?0*[0-9]{1,19}", text)) and -(2**63) <= int(text) < 2**63
+                return number > bound if operator == ">" else number < bound
 
 
 class Selector(NamedTuple):

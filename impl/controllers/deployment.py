@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable
 from functools import partial
 
+from kubeproof.impl.apiserver.integers import parse_count
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, sent, sent_unless_gone
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, Object, replace
@@ -33,7 +34,6 @@ from kubeproof.impl.controllers.deployment_revisions import (
 from kubeproof.impl.controllers.deployment_rollback import find_requested_revision, roll_back
 from kubeproof.impl.controllers.deployment_status import is_complete, pause_or_resume, report, written
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
-from kubeproof.impl.controllers.integers import parse_count
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterable
 
+from kubeproof.impl.apiserver.integers import parse_count, parse_integer
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.client.controller import Failed, sent
@@ -12,7 +13,6 @@ from kubeproof.impl.client.requests import REPLICA_SETS, Object, create, replace
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.batches import is_namespace_terminating
 from kubeproof.impl.controllers.deployment_status import progressing, written
-from kubeproof.impl.controllers.integers import parse_count, parse_integer
 from kubeproof.impl.controllers.pods import condition, reference_to
 from kubeproof.impl.controllers.rollout import DESIRED, HASH, Rollout, age, template_of
 from kubeproof.impl.controllers.template_hash import TemplateHash, template_hash

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.client.controller import Work, sent
 from kubeproof.impl.client.requests import DEPLOYMENTS, Object, replace
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.deployment_revisions import OWN, annotations_of, create_newest, revision_of
-from kubeproof.impl.controllers.integers import parse_integer
 from kubeproof.impl.controllers.rollout import Rollout, template_of
 from kubeproof.impl.controllers.template_hash import TemplateHash
 

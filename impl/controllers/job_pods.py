@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import seconds
-from kubeproof.impl.controllers.integers import parse_integer
 from kubeproof.impl.controllers.pods import condition, is_deleted, phase
 
 FINALIZER = "batch.kubernetes.io/job-tracking"

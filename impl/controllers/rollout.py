@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.client.requests import Object
-from kubeproof.impl.controllers.integers import parse_integer
 from kubeproof.impl.controllers.limits import pods_of_limit
 
 HASH = "pod-template-hash"

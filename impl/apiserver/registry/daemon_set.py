@@ -9,6 +9,7 @@ from kubeproof.impl.apiserver import label_selectors
 from kubeproof.impl.apiserver.checks import amount_or_percentage, at_least, at_most_all, immutable, is_zero
 from kubeproof.impl.apiserver.defaults import fill, part
 from kubeproof.impl.apiserver.errors import Cause, invalid_value, not_supported, required
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.registry import pod_template
 from kubeproof.impl.apiserver.registry.numeric_annotations import normalize_annotation
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
@@ -44,7 +45,7 @@ class DaemonSetStrategy(Strategy):
 
     def stored(self, value: Object) -> Object:
         given = (value["metadata"].get("annotations") or {}).pop(TEMPLATE_GENERATION, "")
-        value["spec"]["templateGeneration"] = int(given[:18]) if given.isdecimal() else 0
+        value["spec"]["templateGeneration"] = max(parse_integer(given) or 0, 0)
         return value
 
     def served(self, value: Object) -> Object:

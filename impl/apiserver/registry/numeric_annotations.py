@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import re
-
+from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.schema import NotDecodable
 from kubeproof.impl.apiserver.strategy import Object
-
-INTEGER = re.compile(r"([+-]?)0*([0-9]{1,19})")
 
 
 def normalize_annotation(value: Object, name: str) -> None:
@@ -15,7 +12,7 @@ def normalize_annotation(value: Object, name: str) -> None:
     annotations = value["metadata"].get("annotations") or {}
     if name not in annotations:
         return
-    found = INTEGER.fullmatch(annotations[name])
-    if not found or not -(2**63) <= (number := int(found[1] + found[2])) < 2**63:
+    number = parse_integer(annotations[name])
+    if number is None:
         raise NotDecodable(f"metadata.annotations[{name}]: expected an integer")
     annotations[name] = str(number)

@@ -115,6 +115,7 @@ def test_a_node_loses_its_dynamic_configuration_and_its_declared_features(server
     [
         (DAEMON_SETS, GENERATION, "+3", "3"),
         (DAEMON_SETS, GENERATION, "-1", "1"),
+        (DAEMON_SETS, GENERATION, str(2**62), str(2**62)),
         (DAEMON_SETS, GENERATION, "", 400),
         (DEPLOYMENTS, ROLLBACK, "+01", "1"),
         (DEPLOYMENTS, ROLLBACK, "", None),

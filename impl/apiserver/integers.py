@@ -1,4 +1,4 @@
-"""Reads the numbers that controllers keep in annotations, as Go's strconv does. A user can put any text there."""
+"""Reads the numbers in annotations and labels, as Go's strconv does. A user can put any text there."""
 
 from __future__ import annotations
 
