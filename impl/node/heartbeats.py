@@ -65,7 +65,7 @@ def _register(machine: Machine, view: View, now: float) -> Generator[Request, Re
     node = view.get(NODES, Key("", machine.name))
     if node is None:
         yield from sent(create(NODES.path(""), make_node(machine, clock)))
-    elif MANAGED not in (node["metadata"].get("annotations") or ()):  # reconcileCMADAnnotationWithExistingNode
+    elif (node["metadata"].get("annotations") or {}).get(MANAGED) != "true":  # reconcileCMADAnnotationWithExistingNode
         change = {"metadata": {"annotations": {MANAGED: "true"}}}
         yield from sent(patch(f"{NODES.path('', machine.name)}/status", node["metadata"]["uid"], change))
     return (yield from _report(machine, view, Memory((yield from _new_lease(machine, clock)), now), now))

@@ -70,10 +70,12 @@ def test_a_volume_that_is_not_attached_is_not_listed(source):
     assert (world.running(), list_in_use(world)) == (["first"], [])
 
 
-def test_a_kubelet_that_finds_its_node_asks_for_its_volumes_to_be_attached():
+@pytest.mark.parametrize("annotations", [None, {MANAGED: "false"}])
+def test_a_kubelet_that_finds_its_node_asks_for_its_volumes_to_be_attached(annotations):
     world = World()
     world.stop(world.machines[0])
-    assert "annotations" not in world.send("PATCH", f"{NODES}/node-1", {"metadata": {"annotations": None}})["metadata"]
+    node = world.send("PATCH", f"{NODES}/node-1", {"metadata": {"annotations": annotations}})
+    assert node["metadata"].get("annotations") == annotations
     world.start(world.machines[0])
     world.wait(1)
     assert world.send("GET", f"{NODES}/node-1")["metadata"]["annotations"] == {MANAGED: "true"}
