@@ -181,7 +181,7 @@ def find_unnoticed_ends(history: History) -> set[str]:
 
 def _is_lingering(history: History, service: Object, address: str) -> bool:
     """Whether a Service that publishes unready pods may keep an address, since the end of its pod has not woken it."""
-    if not (service["spec"].get("selector") and service["spec"].get("publishNotReadyAddresses")):
+    if not (history.observed_at_write and service["spec"].get("selector") and service["spec"].get("publishNotReadyAddresses")):
         return False
     ended = filter(has_ended, history.objects.all("pods", namespace(service)))
     return any({"ip": address} in items(pod, "status", "podIPs") and uid(pod) in find_unnoticed_ends(history) for pod in ended)

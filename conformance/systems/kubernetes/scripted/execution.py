@@ -518,6 +518,7 @@ class Execution(Processes):
         if is_deleted_in_foreground(write.new) and not is_deleted_in_foreground(write.old):
             history = self.history
             history.observed_at_deletion = {**history.observed_at_deletion, uid(write.value): history.observed}
+        self.history.observed_at_write += (self.history.observed,)
         self._record_step(WRITE, write, cause=write)
 
     # ---- faults
