@@ -6,6 +6,8 @@ of a case have placeholders for whatever differs between runs, which normal_form
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterator
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct
@@ -24,10 +26,13 @@ REFUSAL_S = 4
 SPAN_MAX_S = 3600
 """No recording of a case takes longer, even on a busy machine."""
 Time = Annotated[float, Meta(ge=10**9, le=4 * 10**9)]
-Name = Annotated[str, Meta(pattern=r"^[\w{][\w.:~{} -]*\Z")]
-"""The name of an object, which may have placeholders. It becomes a part of a path, and of a printed command."""
 DELETE_OPTIONS = {"gracePeriodSeconds": "--grace-period", "propagationPolicy": "--cascade"}
 """The options that a deletion may have, with their flags in kubectl."""
+_CASE_NAME = re.compile(r"[\w .:-]*")
+_NAMESPACE = re.compile(r"zzns|z[0-9]{3,15}")
+_OBJECT_NAME = re.compile(r"[\w{][\w.:~{} -]*")
+"""It may have placeholders, and becomes a part of a path."""
+_SORT_OF_WRITE = re.compile(r"(CREATE|UPDATE|DELETE)(\.[a-z]+){1,2}")
 
 
 class _Action(Struct, frozen=True, tag_field="do", omit_defaults=True, forbid_unknown_fields=True):
@@ -49,7 +54,7 @@ class Patch(_Action, frozen=True, tag="patch"):
     """Sends a JSON merge patch."""
 
     kind: str
-    name: Name
+    name: str
     patch: Object
     subresource: Literal["", "status", "resize"] = ""
 
@@ -58,7 +63,7 @@ class Delete(_Action, frozen=True, tag="delete"):
     """Deletes an object with these DeleteOptions."""
 
     kind: str
-    name: Name
+    name: str
     options: dict[str, int | str] = {}
 
     def __post_init__(self) -> None:
@@ -70,7 +75,7 @@ class Bind(_Action, frozen=True, tag="bind"):
     """Binds a pod to a node, as a scheduler would."""
 
     kind: Literal["Pod"]
-    name: Name
+    name: str
     node: str
 
 
@@ -78,7 +83,7 @@ class Evict(_Action, frozen=True, tag="evict"):
     """Asks for the eviction of a pod."""
 
     kind: Literal["Pod"]
-    name: Name
+    name: str
 
 
 class Refuse(_Action, frozen=True, tag="refuse"):
@@ -87,7 +92,7 @@ class Refuse(_Action, frozen=True, tag="refuse"):
     It replaces an earlier refusal. One that `lasts` holds until the components are stopped.
     """
 
-    what: Annotated[str, Meta(pattern=r"^(CREATE|UPDATE|DELETE)(\.[a-z]+){1,2}\Z")]
+    what: str
     lasts: bool = False
 
 
@@ -99,7 +104,7 @@ Answer = int | list[int | str]
 class Case(Struct, frozen=True):
     """The actions of each step."""
 
-    name: Annotated[str, Meta(pattern=r"^[\w .:-]*\Z")]
+    name: str
     family: str
     steps: list[list[Action]]
 
@@ -113,7 +118,7 @@ class Case(Struct, frozen=True):
             raise ValueError(f"steps: expected objects of the kinds {', '.join(kinds)}")
 
 
-class Moments(Struct, frozen=True, omit_defaults=True):
+class Moments(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """The times of a step, in seconds since 1970."""
 
     start: Time
@@ -126,7 +131,7 @@ class Moments(Struct, frozen=True, omit_defaults=True):
     """When a refusal ended, if one did within the step."""
 
 
-class Observation(Struct, frozen=True, omit_defaults=True):
+class Observation(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=True):
     """What has happened in a step."""
 
     answers: list[Answer] = []
@@ -144,13 +149,16 @@ class Observation(Struct, frozen=True, omit_defaults=True):
 class Recording(Case, frozen=True):
     """A case with what real programs have done. Each step has its moments and its observation."""
 
-    namespace: Annotated[str, Meta(pattern=r"^(zzns|z[0-9]{3,15})\Z")]
+    namespace: str
     """It is replaced wherever it stands in an object, so it must be no word."""
     clock: list[Moments]
     observations: list[Observation]
 
     def __post_init__(self) -> None:
         super().__post_init__()
+        for field, text, pattern, expected in self._list_names():
+            if not pattern.fullmatch(text):
+                raise ValueError(f"{field}: expected {expected}")
         if [len(observation.answers) for observation in self.observations] != [*map(len, self.steps)]:
             raise ValueError("observations: expected one for each step, with an answer for each action")
         prefixes = tuple(f"{kind}/" for kind in FAMILIES[self.family].kinds)
@@ -159,6 +167,23 @@ class Recording(Case, frozen=True):
         times = [time for moments in self.clock for time in (moments.start, moments.up, moments.end) if time]
         if len(self.clock) != len(self.steps) or times != sorted(times) or times[-1] - times[0] > SPAN_MAX_S:
             raise ValueError(f"clock: expected the times of each step, in their order and within {SPAN_MAX_S} seconds")
+
+    def _list_names(self) -> Iterator[tuple[str, str, re.Pattern[str], str]]:
+        """Yield each field that holds a name, with its text, its pattern, and that pattern in words."""
+        yield "name", self.name, _CASE_NAME, "only letters, digits, spaces and the characters _.:-"
+        yield "namespace", self.namespace, _NAMESPACE, "zzns, or a z and 3 to 15 digits"
+        for step, actions in enumerate(self.steps):
+            for number, action in enumerate(actions):
+                field = f"steps[{step}][{number}]"
+                if isinstance(action, Refuse):
+                    yield (
+                        f"{field}.what",
+                        action.what,
+                        _SORT_OF_WRITE,
+                        "CREATE, UPDATE or DELETE and a resource, as in CREATE.pods",
+                    )
+                elif not isinstance(action, Create):
+                    yield f"{field}.name", action.name, _OBJECT_NAME, "the name of an object, such as web-0 or web-~1"
 
 
 def is_accepted(answer: Answer) -> bool:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.format import Conclusion
+from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
@@ -47,11 +49,21 @@ class CorpusChecker(ComparingChecker):
         super().__init__(SAME_OUTCOMES, "the trace has no case with an object")
         self.release = release
         self._limits = limits
+        self._gaps: list[Gap] = []
 
     def take(self, line: int, recording: Recording) -> None:
         """Check one case. Raises Mismatch and LimitReached."""
         self._limits.check()  # A case takes as long as thousands of lines of other traces.
-        if difference := compare_with_reference(recording, self.release):
+        try:
+            difference = compare_with_reference(recording, self.release)
+        except LimitReached as reached:  # It concerns only this case, and a later one may still differ.
+            self._gaps.append(Gap(GapKind.LIMIT, f"line {line}: case {recording.name}: {reached}", limit=reached.limit))
+            return
+        if difference:
             raise CaseMismatch(line, recording, difference)
         self.has_compared |= any(observation.changes for observation in recording.observations)
         self.events += 1
+
+    def conclude(self) -> Conclusion:
+        """Return the gaps of the cases that were too large."""
+        return Conclusion((), [], self._gaps, ())

@@ -8,10 +8,12 @@ from typing import Any, NamedTuple
 
 from msgspec import structs
 
+from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.declared import is_declared
-from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, play
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
+from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, TooManyWrites, play
 from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
 
@@ -71,26 +73,41 @@ def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observat
 
 
 def compare_with_reference(recording: Recording, release: Release) -> Difference | None:
-    """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it."""
+    """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it.
+
+    Raises LimitReached if the case is too large to tell.
+    """
     earlier_ends = [structs.replace(moments, end=moments.end - NEAR_END_S) for moments in recording.clock]
     found = []
+    limit = None
     for chance, clock in ((Chance(), recording.clock), (Chance(1), recording.clock), (Chance(), earlier_ends)):
-        difference = _compare_once(recording, play(recording, release, chance, clock, recording.namespace))
+        try:
+            difference = _compare_once(recording, play(recording, release, chance, clock, recording.namespace))
+        except LimitReached as reached:
+            limit = reached
+            continue
         if difference is None:
             return None
         found.append(difference)
+    if limit:
+        raise limit
     return max(found, key=lambda difference: difference.step)
 
 
 def _compare_once(recording: Recording, reference: Iterator[Observation]) -> Difference | None:
     expected: list[Observation] = []
-    unrest = None
+    unrest: Unrest | None = None
     try:
         for observation in reference:
             expected.append(observation)  # noqa: PERF402  The steps before an exception are compared, too.
-    except Unrest:
-        unrest = Difference(len(expected), "the work of the components", "", Described("no end"), Described("an end"))
-    return compare(recording, expected, recording.observations) or unrest
+    except Unrest as error:
+        unrest = error
+    difference = compare(recording, expected, recording.observations)
+    if difference or unrest is None:
+        return difference
+    if isinstance(unrest, TooManyWrites):
+        raise LimitReached(f"step {len(expected)} is too large to compare: {unrest}")
+    return Difference(len(expected), "the work of the components", "", Described("no end"), Described("an end"))
 
 
 def _is_punctual(case: Case, step: int) -> bool:
@@ -108,9 +125,16 @@ def _pair_times(expected: Observation, seen: Observation) -> Iterator[tuple[str,
             yield kind, "(second of the last write)", ours, theirs
 
 
+def _are_equal(one: Any, other: Any) -> bool:
+    """Whether two values are the same in JSON. In Python, True equals 1."""
+    if isinstance(one, dict | list):
+        return bool(one == other) and encode(one) == encode(other)
+    return bool(one == other) and isinstance(one, bool) == isinstance(other, bool)
+
+
 def _iter_differences(expected: Any, seen: Any, field: str) -> Iterator[tuple[str, Any, Any]]:
     """Yield the innermost fields in which two values differ. An item of a list is named by its type, if it has one."""
-    if expected == seen:
+    if _are_equal(expected, seen):
         return
     if isinstance(expected, dict) and isinstance(seen, dict):
         for name in sorted(expected.keys() | seen.keys()):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cache, partial
 from math import inf
@@ -61,9 +63,18 @@ SCHEDULER_LOOK_S = 2.5
 """The scheduler has no timer that it could tell, so it is woken so often."""
 SLOW_REQUEST_S, SLOW_REQUESTS_S = 1, 4
 WRITES_MAX = 300
-"""Components that send more writes of one sort in a step do not come to rest. Each retry of a namespace has dozens of sorts."""
+"""A step may have so many writes of one sort. They are counted by sort, since each retry of a namespace has dozens of sorts."""
+ROUNDS_MAX = 10 * WRITES_MAX
+"""Components that make progress reach the limit of writes before this one."""
+REPEATS_MAX = 100
+"""Components spin if they send the same write more often at one moment."""
+_VERSION = re.compile(rb'"resourceVersion": ?"\d*"')
 _OPERATIONS = {"POST": "CREATE", "PUT": "UPDATE", "PATCH": "UPDATE", "DELETE": "DELETE"}
 FORBIDDEN = Response(403, {"kind": "Status", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "refused"})
+
+
+class TooManyWrites(Unrest):
+    """A step has more writes than the limit. Unlike any other Unrest, this does not show that the components spin."""
 
 
 class Chance(NamedTuple):
@@ -109,7 +120,7 @@ def list_writes(events: Sequence[Event]) -> Iterator[tuple[str, Object, bool]]:
 
 
 class ReferenceRun(Alone):
-    """The reference's API server and the components of a family. Call `begin`, `perform` and `finish` for each step.
+    """The reference's API server and the components of a family. Call `play`, or `begin`, `perform` and `finish` for each step.
 
     `writes` has the sorts of the writes that the components have sent in the step.
     """
@@ -124,23 +135,35 @@ class ReferenceRun(Alone):
     ) -> None:
         self.session = Session(self.handle, family, namespace)
         self.writes: list[str] = []
+        self._requests: list[tuple[float, Request]] = []
+        """The same writes in full, with their times."""
         self._release, self._chance, self._clock = release, chance, clock
         self._step, self._time = -1, clock[0].start
         settings = make_settings(release)
         super().__init__(
             lambda: timestamp(self._time), Random(chance.seed), libraries=LIBRARIES, bootstraps=False, settings=settings
         )
-        self._processes = Processes(self.serve, lambda: self._time, rounds_max=WRITES_MAX)
+        self._processes = Processes(self.serve, lambda: self._time, rounds_max=ROUNDS_MAX)
 
     @property
     def time(self) -> float:
         """The simulated time, in seconds since 1970."""
         return self._time
 
+    def play(self, case: Case) -> Iterator[Observation]:
+        """Yield what happens in each step of a case. Raises Unrest."""
+        for actions in case.steps:
+            self.begin()
+            for action in actions:
+                self.perform(action)
+            yield self.finish()
+
     def begin(self) -> None:
         """Start the next step."""
         self._step += 1
-        self._time, self.writes = self._clock[self._step].start, []
+        self._time = self._clock[self._step].start
+        self.writes = []
+        self._requests = []
         self.session.begin(self._time)
         if self._step == 0:
             self.handle(create(NAMESPACES.path(""), {"metadata": {"name": self.session.namespace}}))
@@ -199,12 +222,23 @@ class ReferenceRun(Alone):
                 self.session.note_event(msgspec.json.decode(request.body))
             return Response(201, {"kind": "Event", "metadata": {}})
         self.writes.append(what)
+        self._requests.append((self._time, request))
         if self.writes.count(what) > WRITES_MAX:
-            raise Unrest(f"the components send {what} more than {WRITES_MAX} times in one step")
+            problem = Unrest if self._is_spinning() else TooManyWrites
+            raise problem(f"the components send {what} more than {WRITES_MAX} times in one step")
         if self.session.refusal and self.session.refusal.what == what:
             return FORBIDDEN
         self._spend_time()
         return self.handle(request)
+
+    def _is_spinning(self) -> bool:
+        """Whether a write recurs while no time passes. Equal requests with a generated name create different objects."""
+        repeats = Counter(
+            (time, request.method, request.path, _VERSION.sub(b"", request.body))
+            for time, request in self._requests
+            if not (request.method == "POST" and b'"generateName"' in request.body)
+        )
+        return any(count > REPEATS_MAX for count in repeats.values())
 
     def _pause(self) -> None:
         if self._chance.is_slow:
@@ -220,9 +254,4 @@ def play(
     case: Case, release: Release, chance: Chance = USUAL_CHANCE, clock: Sequence[Moments] = USUAL_CLOCK, namespace: str = OWN
 ) -> Iterator[Observation]:
     """Yield what the reference does in each step of a case. Raises Unrest."""
-    run = ReferenceRun(FAMILIES[case.family], release, chance, clock, namespace)
-    for actions in case.steps:
-        run.begin()
-        for action in actions:
-            run.perform(action)
-        yield run.finish()
+    return ReferenceRun(FAMILIES[case.family], release, chance, clock, namespace).play(case)

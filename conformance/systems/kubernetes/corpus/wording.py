@@ -47,11 +47,11 @@ def describe_action(action: Action) -> str:
         case Patch():
             subresource = f" --subresource {action.subresource}" if action.subresource else ""
             patch = shlex.quote(encode(conceal(action.patch, kind=action.kind)))
-            return f"kubectl patch {action.kind.lower()} {action.name}{subresource} --type merge -p {patch}"
+            return f"kubectl patch {action.kind.lower()} {shlex.quote(action.name)}{subresource} --type merge -p {patch}"
         case Delete():
             flags = [f"{DELETE_OPTIONS[name]}={str(value).lower()}" for name, value in action.options.items()]
             force = ["--force"] if action.options.get("gracePeriodSeconds") == 0 else []
-            return " ".join(["kubectl delete", action.kind.lower(), action.name, "--wait=false", *flags, *force])
+            return shlex.join(["kubectl", "delete", action.kind.lower(), action.name, "--wait=false", *flags, *force])
         case Bind():
             return f"Bind the pod {action.name} to the node {action.node}."
         case Evict():

@@ -10,6 +10,7 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.corpus import reference
@@ -18,8 +19,9 @@ from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecke
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, Chance, name_write, play
-from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_action, describe_case
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.client.requests import merge
 from kubeproof.impl.control_plane.names import ACCOUNTS
 from kubeproof.impl.release import Release
 
@@ -69,6 +71,7 @@ def in_second_step(edit):
     ("edit", "words"),
     [
         (lambda seen: seen["changes"]["Job/web"]["status"].update(failed=2), "Job/web status.failed: the recording has 2, but"),
+        (lambda seen: seen["changes"]["Job/web"]["status"].update(failed=True), "Job/web status.failed: the recording has true"),
         (lambda seen: seen["changes"].pop("Job/web"), "Job/web status.failed: the recording has nothing, but"),
         (lambda seen: seen["changes"].pop("Pod/web-~2"), "Pod/web-~2: the recording has nothing, but"),
         (lambda seen: seen.update(answers=[409]), "action 1 answer: the recording has 409, but"),
@@ -104,11 +107,27 @@ def act_in_second_step(**action):
     return lambda recording: recording["steps"][1].__setitem__(0, action)
 
 
-def test_a_reference_that_does_not_come_to_rest_differs(tmp_path, recorded, monkeypatch):
-    monkeypatch.setattr(reference, "WRITES_MAX", 1)
+def test_a_reference_that_spins_differs(tmp_path, recorded, monkeypatch):
+    def start_spinning(run):
+        while True:
+            run.serve(merge("/apis/batch/v1/namespaces/z017/jobs/web/status", {"status": {"ready": 0}}))
+
+    monkeypatch.setattr(reference.ReferenceRun, "_start_components", start_spinning)
     result = check(tmp_path, recorded, lambda _: None)
     assert result.verdict is Verdict.VIOLATED
     assert "the recording has an end, but kubeproof's model of Kubernetes has no end" in result.message
+
+
+@pytest.mark.parametrize(("failed", "verdict"), [(1, Verdict.UNKNOWN), (2, Verdict.VIOLATED)])
+def test_a_case_with_too_many_writes_is_unknown_and_hides_no_other(tmp_path, recorded, failed, verdict):
+    header, large, other = deepcopy(recorded[0]), deepcopy(recorded[1]), deepcopy(recorded[1])
+    large["steps"][0][0]["object"]["spec"]["parallelism"] = reference.WRITES_MAX + 1
+    other["observations"][1]["changes"]["Job/web"]["status"]["failed"] = failed
+    result = check(tmp_path, [header, large, other], lambda _: None)
+    assert result.verdict is verdict
+    [gap] = result.gaps
+    assert gap.reason.startswith("line 2: case job-1: step 0 is too large to compare: the components send CREATE.pods more")
+    assert gap.limit is Limit.SIZE
 
 
 @pytest.mark.parametrize(
@@ -117,15 +136,17 @@ def test_a_reference_that_does_not_come_to_rest_differs(tmp_path, recorded, monk
         (lambda recording: recording.update(family="jobs"), "family: expected one of job, cronjob"),
         (lambda recording: recording.update(steps=[]), "steps: expected 1 to 9 steps"),
         (lambda recording: recording["steps"][0][0]["object"].pop("kind"), "expected objects of the kinds Job, Pod"),
-        (lambda recording: recording["steps"][1][0].update(name="../a"), "name"),
+        (lambda recording: recording["steps"][1][0].update(name="../a"), "steps[1][0].name: expected the name of an object"),
         (lambda recording: recording["observations"].pop(), "observations: expected one for each step"),
         (lambda recording: recording["clock"].reverse(), "clock: expected the times of each step"),
         (lambda recording: recording["clock"][2].update(end=3e9), "clock: expected the times of each step"),
-        (lambda recording: recording.update(namespace="name"), "namespace"),
-        (lambda recording: recording.update(name="two\nlines"), "name"),
+        (lambda recording: recording.update(namespace="name"), "namespace: expected zzns, or a z and 3 to 15 digits"),
+        (lambda recording: recording.update(name="two\nlines"), "name: expected only letters, digits"),
         (lambda recording: recording["steps"][1][0].update(name=".."), "name"),
         (lambda recording: recording["steps"][1][0].update(name="a; reboot"), "name"),
-        (act_in_second_step(do="refuse", what="create pods"), "what"),
+        (act_in_second_step(do="refuse", what="create pods"), "steps[1][0].what: expected CREATE, UPDATE or DELETE and"),
+        (in_second_step(lambda seen: seen.update(event=["Job Normal Completed"])), "unknown field `event`"),
+        (lambda recording: recording["clock"][0].update(recovered=2e9), "unknown field `recovered`"),
         (act_in_second_step(do="delete", kind="Job", name="web", options={"path": 1}), "options: expected only"),
         (in_second_step(lambda seen: seen["changes"].update(web={})), "changes: expected keys that begin with Job/, Pod/"),
     ],
@@ -162,6 +183,11 @@ def test_each_controller_has_a_family():
     assert {name for family in FAMILIES.values() for name in family.controllers} >= ACCOUNTS.keys() - {
         "persistentvolume-attach-detach-controller"
     }
+
+
+def test_a_printed_command_quotes_the_words_of_a_file():
+    action = Delete("Job", "web --all", {"propagationPolicy": "x; y"})
+    assert describe_action(action) == "kubectl delete job 'web --all' --wait=false '--cascade=x; y'"
 
 
 def test_a_case_prints_as_the_steps_of_a_user():
