@@ -18,6 +18,7 @@ from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.client.controller import Watched
 from kubeproof.impl.controllers import role_aggregation
 from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
+from tools.corpus.__main__ import _parse_options
 from tools.corpus.branches import ROOT, Branches
 from tools.corpus.chance import FURTHER, HOSTILE, count_steady_steps
 from tools.corpus.experiment import repeat
@@ -78,6 +79,14 @@ def miss_changes(is_missed):
 
 def test_a_seed_determines_the_cases(generated, tmp_path):
     assert generate_roles(tmp_path, seed=1, hash_seed=2) == generated
+
+
+@pytest.mark.parametrize("option", ["--cases=-1", "--candidates=0"])
+def test_a_count_must_be_positive(option, monkeypatch, capsys):
+    monkeypatch.setattr(sys, "argv", ["corpus", "roles", option])
+    with pytest.raises(SystemExit):
+        _parse_options(["roles"])
+    assert "expected a positive integer" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -75,10 +75,18 @@ def _parse_options(families: list[str]) -> argparse.Namespace:
     parser.add_argument("families", nargs="+", choices=[*families, "all"], metavar="FAMILY", help="such as job, or all")
     parser.add_argument("--step", choices=STEPS, default=STEPS[0])
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--candidates", type=int, help="how many are tried for each family; by default, that follows its size")
-    parser.add_argument("--cases", type=int, help="how many are chosen of each family at most; by default, as in families.yaml")
+    parser.add_argument("--candidates", type=_parse_count, help="how many are tried for each family; by default, by its size")
+    parser.add_argument(
+        "--cases", type=_parse_count, help="the most that are chosen of a family; by default, as in families.yaml"
+    )
     parser.add_argument("--folder", type=Path, default=ROOT / "build/corpus", help="for the cases, crashes and differences")
     return parser.parse_args()
+
+
+def _parse_count(text: str) -> int:
+    if not text.isdecimal() or not int(text):
+        raise argparse.ArgumentTypeError(f"expected a positive integer, got {text!r}")
+    return int(text)
 
 
 def _decide(results: list[bool]) -> int:

@@ -106,7 +106,7 @@ class Absent:
         return [Patch("Node", key.partition("/")[2], {"spec": {"taints": new}})]
 
     def count_some(self, key: str) -> list[Action]:
-        """Write the status of a ReplicaSet that is on its way."""
+        """Write the status of a ReplicaSet whose pods may be missing, surplus or unready."""
         wanted = self._objects[key]["spec"].get("replicas", 1)
         replicas = self._random.choice((wanted, wanted, wanted + 1, max(0, wanted - 1)))
         ready = self._random.randint(0, replicas)

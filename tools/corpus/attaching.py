@@ -44,7 +44,7 @@ class Attaching:
         return self._patch(key, {"metadata": {"finalizers": [FINALIZER]}, "status": {"attached": True, "attachError": None}})
 
     def hold(self, key: str) -> list[Action]:
-        """Begin to attach a disk, without getting done."""
+        """Add the attacher's finalizer, but do not report the disk as attached."""
         return self._patch(key, {"metadata": {"finalizers": [FINALIZER]}})
 
     def fail(self, key: str) -> list[Action]:

@@ -55,7 +55,7 @@ class Drafts:
         ]
 
     def _edit_creations(self, steps: Steps) -> Draft:
-        """Create one or two objects otherwise, since many fields cannot be changed later."""
+        """Edit one or two objects before their creation, since many fields cannot be changed later."""
         draft: Draft = [[[[action]] for action in actions] for actions in steps]
         creations = [
             (step, index, action.object)

@@ -136,7 +136,7 @@ families:
 
   endpoints:
     cases: 130
-    files: [controllers/endpoint*, controllers/services, controllers/slices, controllers/subsets, controllers/topology_hints]
+    files: [controllers/endpoint*, controllers/services, controllers/slice*, controllers/subsets, controllers/topology_hints]
     starts:
       - [*node-1, *running-a, *service]
       - [*node-1, *node-2, *running-a, *running-b, *service]

@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Object
 from kubeproof.impl.release import Release
 
 RELEASE = Release.V1_34
-"""The release for which cases are generated. It is the oldest that the corpus is recorded on, so all of them have its fields."""
+"""The release for which cases are generated. It is the oldest supported one, so every recorded release knows their fields."""
 
 
 class Material(Struct, frozen=True, forbid_unknown_fields=True):

@@ -26,6 +26,7 @@ from tools.corpus.reduction import reduce_case
 BASE_COST = 10
 """A case costs as much as so many steps or actions, besides its own."""
 HEIRS_MAX = 2
+"""So many reduced cases are tried for a reversal that another case would otherwise be kept for."""
 
 
 def choose(trials: Sequence[Trial], count: int) -> list[Trial]:
@@ -134,7 +135,7 @@ def _hand_over(branch: int, done: Sequence[Trial], branches: Branches) -> bool:
 
 
 def _await_timer(trial: Trial, branches: Branches) -> Trial:
-    """Add a step without actions if the components write in it. That shows what the last action has set going."""
+    """Add a step without actions if the components write in it. That shows the timers that the last action has started."""
     if len(trial.case.steps) < STEPS_MAX:
         longer = try_case(structs.replace(trial.case, steps=[*trial.case.steps, []]), branches)
         if longer and longer.observations[-1].changes and _is_steady(longer, (HOSTILE, FURTHER[0])):
