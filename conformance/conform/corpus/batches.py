@@ -50,7 +50,7 @@ def can_share(one: str, other: str) -> bool:
     return CONCERNS[one].isdisjoint(FAMILIES[other].kinds) and CONCERNS[other].isdisjoint(FAMILIES[one].kinds)
 
 
-def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX, *, isolates: bool = False) -> list[list[Case]]:
+def make_batches(cases: Iterable[Case], *, isolates: bool = False) -> list[list[Case]]:
     """Return the cases of each control plane, the longest first. Copies of a case get different ones.
 
     With `isolates`, no two cases meet in both their first and their second batch. So a case that crashes a program is the only
@@ -65,7 +65,7 @@ def make_batches(cases: Iterable[Case], cases_max: int = CASES_MAX, *, isolates:
     for copy, distinct in rounds.items():
         for group in _group(distinct):
             for part in _cut_square(group, into_rows=copy == 1) if isolates else [group]:
-                batches += _split(part, cases_max)
+                batches += _split(part)
     return sorted(batches, key=lambda batch: -len(batch[0].steps))
 
 
@@ -90,10 +90,10 @@ def _cut_square(cases: list[Case], *, into_rows: bool) -> list[list[Case]]:
     return [cases[first::width] for first in range(width)]
 
 
-def _split(cases: Sequence[Case], cases_max: int) -> Iterator[list[Case]]:
+def _split(cases: Sequence[Case]) -> Iterator[list[Case]]:
     """Yield batches of about the same weight. Cases of one length stay together, so that some batches end early."""
     total = sum(map(_weigh, cases))
-    share = total / ceil(total / cases_max)
+    share = total / ceil(total / CASES_MAX)
     batch: list[Case] = []
     for case in sorted(cases, key=lambda case: -len(case.steps)):
         batch.append(case)

@@ -11,15 +11,16 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from multiprocessing import get_context
 
-from kubeproof.conformance.conform.corpus.batches import CASES_MAX, make_batches
+from kubeproof.conformance.conform.corpus.batches import make_batches
 from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.real_server import start_real_server
 from kubeproof.conformance.conform.corpus.reference_server import start_reference_server
-from kubeproof.conformance.conform.corpus.stage import Loss, Stage, Unrecorded
+from kubeproof.conformance.conform.corpus.stage import Loss, Stage, Throttled, Unrecorded
 from kubeproof.conformance.conform.corpus.traffic import Server, Traffic, list_kinds
 from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.conform.real.waiting import Inconclusive
 from kubeproof.conformance.record.etcd.server import EtcdFailed
+from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.progress import show_progress
@@ -27,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S, Case, R
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.workers.processes import Processes
 
-__all__ = ["Loss", "Unrecorded", "record_cases"]
+__all__ = ["Loss", "Throttled", "Unrecorded", "record_cases"]
 
 REAL_PLANES_PER_PROCESSOR = 2
 REFERENCE_PLANES_PER_PROCESSOR = 6
@@ -41,13 +42,12 @@ def record_cases(
     progress: Callable[[str], None] = show_progress,
     *,
     planes_max: int | None = None,
-    cases_max: int = CASES_MAX,
     step_s: float = STEP_S,
     isolates: bool = False,
 ) -> Iterator[Recording | Unrecorded]:
     """Yield what has become of each case, batch by batch. Raises InvalidInput, LimitReached and WorkerLost.
 
-    At most `planes_max` control planes run at a time, each with up to `cases_max` cases. For `isolates`, see `make_batches`.
+    At most `planes_max` control planes run at a time. For `isolates`, see `make_batches`.
     """
     if programs.reference is None:
         require_executables()
@@ -56,11 +56,11 @@ def record_cases(
 
     def check() -> None:
         limits.check()
-        progress(f"{recorder.steps.value:,} of {steps:,} steps in {len(cases):,} cases")
+        progress(f"{recorder.steps.value:,} of {format_count(steps, 'step')} in {format_count(len(cases), 'case')}")
 
     per_processor = REFERENCE_PLANES_PER_PROCESSOR if programs.reference else REAL_PLANES_PER_PROCESSOR
     workers = Processes(planes_max or per_processor * available_processors())
-    for results in workers.map_unordered(recorder.record, make_batches(cases, cases_max, isolates=isolates), check):
+    for results in workers.map_unordered(recorder.record, make_batches(cases, isolates=isolates), check):
         yield from results
 
 

@@ -145,7 +145,7 @@ class _Check:
         compared = [runs for runs in self._trial if runs.is_recorded]
         families = format_count(len({runs.case.family for runs in compared}), "family")
         details.tests = len(compared)
-        details.runs = sum(runs.agrees + len(runs.deviations) for runs in (*self._trial, *self._baseline))
+        details.runs = sum(runs.agreements + len(runs.deviations) for runs in (*self._trial, *self._baseline))
         details.tested = f"{format_count(len(compared), 'case')} of {families}"
         details.covered = f"{details.tested}; {UNTESTED}"
         if self._custom:
@@ -189,7 +189,7 @@ class _Check:
         self.account.outside[SAME_OUTCOMES.id] = reason
         self.details.notes.insert(0, reason)
         lacking = [runs for runs in self._trial if not runs.is_recorded]
-        if any(runs.agrees and needs_program(runs.case, self.choice.model) for runs in self._trial):
+        if self._has_acted_correctly():
             self.account.checked.append(SOME_CASES_AGREE.id)
             # No release crashes on purpose. Other runs that are lacking could only have added to what agrees.
             self.account.gaps += _explain_problems(runs for runs in lacking if runs.has_lost_batch)
@@ -197,10 +197,17 @@ class _Check:
         else:
             self.account.gaps += _explain_problems(lacking)
             if self.details.tests:
-                idle = f"{self._program} agrees with the reference in no case in which it has to act"
-                self.account.gaps.append(Gap(GapKind.UNCHECKED, idle))
+                self._note_idleness()
         for deviations in _group_by_place([runs.deviations[0] for runs in self._trial if runs.deviations]):
             self._note_difference(deviations, "in one run")
+
+    def _has_acted_correctly(self) -> bool:
+        """Whether the program agrees in some case in which it has to act."""
+        return any(runs.agrees and needs_program(runs.case, self.choice.model) for runs in self._trial)
+
+    def _note_idleness(self) -> None:
+        reason = f"{self._program} agrees with the reference in no case in which it has to act"
+        self.account.gaps.append(Gap(GapKind.UNCHECKED, reason))
 
     def _account_for_differences(self) -> None:
         failures, shared, unsettled = [], [], []
@@ -230,6 +237,9 @@ class _Check:
             folder.mkdir(parents=True, exist_ok=True)
             for deviations in _group_by_place(failures):
                 self._report(deviations, folder)
+        elif SAME_OUTCOMES.id in self.account.outside and self._selection.name == CORPUS and not self._has_acted_correctly():
+            # An excuse hides the rest of its case. A program that does nothing would pass if its baseline did the same.
+            self._note_idleness()
 
     def _can_blame(self, runs: Runs) -> bool:
         """Whether a failure is the program's own. If the baseline has no fair run of the case, that is a gap."""

@@ -10,10 +10,12 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
-from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
-from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, Family
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.files import get_shipped_path, read_shipped
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.control_plane.names import SCHEDULER, find_flag_names
 
 CORPUS = "corpus"
@@ -57,6 +59,8 @@ def read_cases(name: str, component: Component, limits: Limits) -> list[Case]:
                 )
             if (recording.family, recording.name) in cases:
                 raise InvalidInput(name, line, "name: expected another name than that of an earlier case")
+            if problem := _find_foreign_name(recording):
+                raise InvalidInput(name, line, problem)
             cases[recording.family, recording.name] = _strip(recording)
     if not cases:
         raise InvalidInput(name, None, "expected a case after the header, found none")
@@ -65,6 +69,18 @@ def read_cases(name: str, component: Component, limits: Limits) -> list[Case]:
 
 def _is_for(family: Family, component: Component) -> bool:
     return family.has_scheduler == (component.executable == SCHEDULER)
+
+
+def _find_foreign_name(case: Case) -> str | None:
+    """Say which object would not be observed. Cases share a cluster, so one without a namespace is known only by its name."""
+    for step, actions in enumerate(case.steps):
+        for number, action in enumerate(actions):
+            if not isinstance(action, Create) or KINDS[action.kind].namespaced:
+                continue
+            name = at(action.object, "metadata", "name") or at(action.object, "metadata", "generateName")
+            if not str(name).removeprefix("{attachment ").startswith(OWN):
+                return f"steps[{step}][{number}]: expected a name that begins with {OWN}, since a {action.kind} has no namespace"
+    return None
 
 
 def _strip(recording: Recording) -> Case:

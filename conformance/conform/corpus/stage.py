@@ -62,6 +62,8 @@ class Loss(Enum):
     """No component has begun to work."""
     BATCH = auto()
     """A program has exited or has not come to rest. Any case of the batch may be the cause."""
+    TOO_MANY_WRITES = auto()
+    """A step has had more writes than the limit."""
 
 
 class Unrecorded(NamedTuple):
@@ -70,6 +72,10 @@ class Unrecorded(NamedTuple):
     case: Case
     reason: str
     loss: Loss = Loss.LATE
+
+
+class Throttled(Recording, frozen=True):
+    """A run in which the traffic has refused writes that the case allows, because there were too many."""
 
 
 class Stage:
@@ -142,15 +148,7 @@ class Stage:
 
     def list_results(self) -> list[Recording | Unrecorded]:
         """Return what has become of each case."""
-        results: list[Recording | Unrecorded] = []
-        for tenant, observations in self._observations.items():
-            case = tenant.case
-            if tenant in self._spoiled:
-                results.append(Unrecorded(case, self._spoiled[tenant]))
-            else:
-                namespace = tenant.session.namespace
-                results.append(Recording(case.name, case.family, case.steps, namespace, self._clocks[tenant], observations))
-        return results
+        return [*map(self._make_result, self._tenants)]
 
     def stop_components(self) -> None:
         """Kill the components, if they run."""
@@ -158,6 +156,18 @@ class Stage:
         while self._processes:
             self._processes.pop().kill()
         self._server.stop_components()
+
+    def _make_result(self, tenant: Tenant) -> Recording | Unrecorded:
+        case = tenant.case
+        if tenant in self._spoiled:
+            return Unrecorded(case, self._spoiled[tenant])
+        make = Throttled if tenant.is_throttled else Recording
+        try:
+            return make(
+                case.name, case.family, case.steps, tenant.session.namespace, self._clocks[tenant], self._observations[tenant]
+            )
+        except ValueError as error:  # The machine was suspended, or its clock was set back.
+            return Unrecorded(case, f"its recording is invalid: {error}")
 
     def _start_components(self, tenants: Sequence[Tenant]) -> None:
         """The controllers come first, as on the reference. Otherwise the scheduler would race with the binder of volumes."""

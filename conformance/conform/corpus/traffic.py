@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.reference import FORBIDDEN,
 from kubeproof.conformance.systems.kubernetes.corpus.session import Send, Session
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.bodies import value_of
+from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Resource, collection_of
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, Placement
@@ -71,6 +72,8 @@ class Tenant:
     """When its refusal ends."""
     writes: int = 0
     """The number of writes that have changed one of its objects."""
+    is_throttled: bool = False
+    """Whether a write was refused because it had too many, in this step or an earlier one."""
     first_write: float = inf
     last_write: float = 0.0
     """When the user or a component has last sent a write about it."""
@@ -114,13 +117,13 @@ class Traffic:
         if resource.plural == "events":
             api_version = resource.group_version.split("/", 2)[2]
             if request.method == "POST":
-                self._note_event(value_of(request, api_version, "Event"))
+                self._note_event(_read_body(request, api_version, "Event"))
             return Response(201, {"apiVersion": api_version, "kind": "Event", "metadata": {}})
         name = request.path.partition(f"/{resource.plural}/")[2]
         if resource == ATTACHMENTS and request.method == "POST":
-            attachment = value_of(request, KINDS["VolumeAttachment"].api_version, "VolumeAttachment")
+            attachment = _read_body(request, KINDS["VolumeAttachment"].api_version, "VolumeAttachment")
             self._learn_attachments("VolumeAttachment", attachment)
-            name = attachment["metadata"].get("name", "")
+            name = at(attachment, "metadata", "name") or ""
         tenant = self._find_tenant({"namespace": namespace, "name": name})
         return FORBIDDEN if tenant and self._refuses(tenant, request) else None
 
@@ -146,7 +149,7 @@ class Traffic:
         return self.tenants.get(metadata.get("namespace") or self._attachments.get(name, name)[: len(OWN)])
 
     def _learn_attachments(self, kind: str, value: Object) -> None:
-        name = value["metadata"].get("name", "")
+        name = at(value, "metadata", "name") or ""
         if kind == "VolumeAttachment":
             self._attachments[name] = at(value, "spec", "nodeName") or ""
         elif kind == "Node":  # The controller also deletes the attachments that a node lists, even if they do not exist.
@@ -159,7 +162,9 @@ class Traffic:
         tenant.last_write = now
         tenant.delay_s = max(tenant.delay_s, now - max(self.calm, self.last_watch, tenant.start))
         if tenant.writes > WRITES_MAX:
-            return True  # A component that spins on one case would spoil all others. Errors make it back off.
+            # A component that spins on one case would spoil all others. Errors make it back off.
+            tenant.is_throttled = True
+            return True
         refusal = tenant.session.refusal
         return refusal is not None and now < tenant.recovery and refusal.what == name_write(request)
 
@@ -167,6 +172,15 @@ class Traffic:
 def list_kinds(cases: Collection[Case]) -> list[str]:
     """Return the kinds that some of the cases compare."""
     return sorted({kind for case in cases for kind in FAMILIES[case.family].kinds})
+
+
+def _read_body(request: Request, api_version: str, kind: str) -> Object:
+    """Return the object of a request. It is empty if the component has sent none, which is no error of kubeproof."""
+    try:
+        value = value_of(request, api_version, kind)
+    except ApiError:
+        return {}
+    return value if isinstance(value, dict) else {}
 
 
 def _list_pod_metrics(request: Request, namespace: str, read: Send) -> Response:

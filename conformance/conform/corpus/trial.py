@@ -14,14 +14,18 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol
 
-from kubeproof.conformance.conform.corpus.recorder import Loss, Unrecorded
+from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrecorded
+from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
-from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, play
+from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX, ReferenceRun, play
+from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
 
 REPETITIONS = 2
+FEW_WRITES = WRITES_MAX // 3
+"""If the reference needs no more in a step, a correct program stays below the limit, even with further updates of statuses."""
 
 
 class Record(Protocol):
@@ -43,9 +47,14 @@ class Runs:
     """What one program has done in all runs of a case."""
 
     case: Case
-    agrees: bool = False
+    agreements: int = 0
     deviations: list[Deviation] = field(default_factory=list)
     problems: list[Unrecorded] = field(default_factory=list)
+
+    @property
+    def agrees(self) -> bool:
+        """Whether some run agrees with the reference."""
+        return self.agreements > 0
 
     @property
     def is_recorded(self) -> bool:
@@ -94,10 +103,8 @@ class Trial:
             runs = self.runs.setdefault((case.family, case.name), Runs(case))
             if isinstance(result, Unrecorded):
                 runs.problems.append(result)
-            elif difference := compare_with_reference(result, self._release):
-                runs.deviations.append(Deviation(result, difference))
             else:
-                runs.agrees = True
+                self._compare(result, runs)
 
     def repeat(self, pending: Sequence[Runs]) -> None:
         """Run some cases again, unless the program has never started."""
@@ -107,15 +114,35 @@ class Trial:
         self.run([runs.case for runs in pending if not runs.has_lost_batch] * REPETITIONS)
         self.run(suspects * REPETITIONS, isolates=True)
 
+    def _compare(self, recording: Recording, runs: Runs) -> None:
+        try:
+            difference = compare_with_reference(recording, self._release)
+        except LimitReached as reached:  # It concerns only this case.
+            runs.problems.append(Unrecorded(runs.case, str(reached), Loss.TOO_MANY_WRITES))
+            return
+        # The refusals may have stopped a program that spins at the right state, or kept a correct one from its work.
+        if isinstance(recording, Throttled) and not (difference and _has_few_writes(runs.case, self._release)):
+            reason = f"its objects were written more than {WRITES_MAX} times in one step"
+            runs.problems.append(Unrecorded(runs.case, reason, Loss.TOO_MANY_WRITES))
+        elif difference:
+            runs.deviations.append(Deviation(recording, difference))
+        else:
+            runs.agreements += 1
+
 
 def needs_program(case: Case, release: Release) -> bool:
     """Whether a program that does nothing would differ from the reference in a case."""
     family = FAMILIES[case.family]
     idle = ReferenceRun(family._replace(components=family.controllers if family.has_scheduler else ()), release)
-    observations = []
-    for actions in case.steps:
-        idle.begin()
-        for action in actions:
-            idle.perform(action)
-        observations.append(idle.finish())
-    return compare(case, play(case, release), observations) is not None
+    try:
+        return compare(case, play(case, release), idle.play(case)) is not None
+    except Unrest:  # A run may have agreed with another order of ties than this one.
+        return True
+
+
+def _has_few_writes(case: Case, release: Release) -> bool:
+    run = ReferenceRun(FAMILIES[case.family], release)
+    try:
+        return all(len(observation.answers) + len(run.writes) <= FEW_WRITES for observation in run.play(case))
+    except Unrest:
+        return False

@@ -4,7 +4,6 @@ import shutil
 import sys
 from functools import partial
 from pathlib import Path
-from unittest.mock import Mock
 
 import pytest
 
@@ -17,7 +16,6 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Delete, R
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
-from kubeproof.impl.apiserver.messages import Request
 from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case
 
 result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)
@@ -118,24 +116,3 @@ def test_the_cases_of_a_program_that_exits_are_not_recorded():
     [found] = recorder.record_cases([make_case("lost")], ON_REFERENCE._replace(controller_manager=("false",)), Limits())
     assert "has exited with code 1" in found.reason
     assert found.loss is recorder.Loss.NO_START
-
-
-def test_a_program_that_never_rests_does_not_prolong_its_step_for_ever(monkeypatch):
-    monkeypatch.setattr(stage, "BUSY_MAX_S", 0)
-    monkeypatch.setattr(stage, "DELAY_MAX_S", 0.1)
-    traffic = recorder.Traffic()
-    traffic.admit([make_case("restless", "taints")], None)
-
-    def write():
-        traffic.intercept(Request("PUT", "/api/v1/nodes/z000-n1"), None)
-
-    restless = stage.Stage(Mock(list_pids=list), traffic, [], write, lambda: None, step_s=stage.SHORTER_S + 0.1)
-    restless.begin(0)
-    write()
-    with pytest.raises(stage.Inconclusive, match="not come to rest"):
-        restless.begin(1)
-
-
-def test_the_rate_limit_of_the_user_does_not_delay_a_case():
-    [program] = ON_REFERENCE._replace(controller_manager=("true", "--kube-api-qps=5")).list_commands(["job-controller"])
-    assert [word for word in program.command if word.startswith("--kube-api-qps")][-1] == "--kube-api-qps=1000"

@@ -7,19 +7,21 @@ from collections import Counter
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import astuple
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.conform.component.job import make_jobs
 from kubeproof.conformance.commands.conform.component.options import ComponentOptions
-from kubeproof.conformance.conform.components import Component
+from kubeproof.conformance.conform.components import COMPONENTS, Component
 from kubeproof.conformance.conform.corpus.batches import make_batches
+from kubeproof.conformance.conform.corpus.selection import read_cases
 from kubeproof.conformance.library.arguments import open_execution
-from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.corpus import files
+from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
-from tests.conformance.conform.corpus.cases import CONTAINERS, create, make_case, write_program
+from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case, write_program
 
 result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)
 recorder = pytest.importorskip("kubeproof.conformance.conform.corpus.recorder", exc_type=ImportError)
@@ -27,6 +29,7 @@ recorder = pytest.importorskip("kubeproof.conformance.conform.corpus.recorder", 
 SHIPPED = files.SHIPPED
 CASES = [make_case("a", steps=2), make_case("b"), make_case("c", "deployment")]
 AGREES, LATE, LIMIT, CRASH, NO_START = "agrees", "late", "limit", "crash", "no start"
+THROTTLED = "throttled "
 LOSSES = {LATE: recorder.Loss.LATE, CRASH: recorder.Loss.BATCH, NO_START: recorder.Loss.NO_START}
 
 
@@ -66,6 +69,8 @@ def conform(monkeypatch):
                     raise LimitReached("time limit of 1 s reached")
                 if outcome in LOSSES:
                     yield recorder.Unrecorded(case, outcome, LOSSES[outcome])
+                elif outcome.startswith(THROTTLED):
+                    yield recorder.Throttled(*astuple(record(case, outcome.removeprefix(THROTTLED))))
                 else:
                     yield record(case, outcome, programs.reference)
 
@@ -93,6 +98,8 @@ def conform(monkeypatch):
         ([CRASH, CRASH, AGREES], "holds", "in 3 cases"),
         ([LATE, AGREES], "holds", "in 3 cases"),
         ([LATE, "replicas"], "violated", "case a"),
+        ([THROTTLED + AGREES], "unknown", "a: its objects were written more than 300 times in one step"),
+        ([THROTTLED + "replicas"], "violated", "case a"),
         (["replicas", LIMIT], "unknown", "time limit of 1 s reached"),
     ],
 )
@@ -100,6 +107,26 @@ def test_only_a_difference_that_recurs_fails_and_only_an_agreement_passes(confor
     found = conform("corpus -- ./fork", a=runs)
     assert found["verdict"] == verdict
     assert message in found["message"]
+
+
+def test_the_limit_of_writes_is_not_blamed_on_the_program(conform):
+    large = Case("large", "replicaset", [[create_workload("ReplicaSet", reference.WRITES_MAX // 2)]])
+    files.write_shipped("replicaset", [record(large)], "v1.34.3")
+    assert conform("corpus -- ./fork", large=[THROTTLED + "replicas"])["verdict"] == "unknown"
+
+
+def test_a_case_that_is_too_large_for_the_reference_stops_no_other():
+    large = Case("large", "replicaset", [[create_workload("ReplicaSet", reference.WRITES_MAX + 1)]])
+    small = record(CASES[1])
+    recordings = [Recording(*astuple(large), small.namespace, small.clock, small.observations), small]
+    trial = result.Trial(lambda *_, **__: recordings, result.RECORDED)
+    trial.run([large, CASES[1]])
+    assert "too large to compare" in trial.find(large).problems[0].reason
+    assert [runs.case.name for runs in trial if runs.is_recorded] == ["b"]
+
+
+def test_each_compared_run_is_counted(conform):
+    assert conform("corpus -- ./fork", a=["replicas", AGREES])["runs"] == 5
 
 
 def test_cases_with_one_place_are_one_problem_whose_file_repeats_it(conform):
@@ -118,6 +145,15 @@ def test_a_baseline_excuses_only_its_own_differences(conform):
     found = conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": ["replicas"]})
     assert (found["verdict"], found["properties"]) == ("holds", {"no_new_difference": "holds"})
     assert conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": [LATE]})["verdict"] == "unknown"
+
+
+def test_a_program_whose_cases_are_all_excused_does_not_pass(conform):
+    wrong = {case.name: ["replicas"] for case in CASES}
+    conform("corpus --accepted known.toml --update-accepted -- ./fork", **wrong)
+    for option in ("--baseline ./old", "--accepted known.toml"):
+        found = conform(f"corpus {option} -- ./fork", baseline=wrong, **wrong)
+        assert found["verdict"] == "unknown"
+        assert "in no case in which it has to act" in found["message"]
 
 
 def test_a_race_of_the_baseline_excuses_no_later_difference(conform):
@@ -235,15 +271,23 @@ def test_the_corpus_runs_unless_the_user_selects_something_else(options, runs_co
         ("empty.jsonl", "expected a case after the header"),
         ("twice.jsonl", "twice.jsonl:3: name:"),
         ("other.jsonl", "expected a case for kube-controller-manager"),
+        ("foreign.jsonl", "foreign.jsonl:2: steps[0][0]: expected a name that begins with zzns, since a Node has no"),
     ],
 )
 def test_bad_input_is_invalid(conform, tmp_path, words, problem):
     contents = {"empty": [], "twice": [CASES[1]] * 2, "other": [make_case("d", "scheduler")]}
+    contents["foreign"] = [Case("e", "taints", [[create("Node", "n1")]])]
     for name, cases in contents.items():
         (tmp_path / f"{name}.jsonl").write_bytes(files.encode_recordings([*map(record, cases)], "v1.34.3"))
     text = conform(f"{words} -- ./fork", as_json=False)
     assert "INVALID" in text
     assert problem in text
+
+
+def test_a_shipped_case_is_valid_as_a_file():
+    for path in SHIPPED.glob("*.jsonl.gz"):
+        component = COMPONENTS["scheduler" if path.name.startswith("scheduler") else "controller-manager"]
+        assert read_cases(str(path), component, Limits())
 
 
 def test_the_shipped_answers_are_those_of_the_release_that_is_claimed():

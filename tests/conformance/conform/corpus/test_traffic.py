@@ -22,8 +22,8 @@ def traffic():
     return traffic
 
 
-def respond(traffic, method, path):
-    response = traffic.intercept(Request(method, path), None)
+def respond(traffic, method, path, body=b""):
+    response = traffic.intercept(Request(method, path, body=body), None)
     return response and response.code
 
 
@@ -59,3 +59,12 @@ def test_a_component_that_spins_is_stopped_for_that_case_only(traffic):
     for _ in range(WRITES_MAX + 1):
         traffic.note("Node", {"metadata": {"name": "z000-n1", "uid": "1"}}, is_gone=False)
     assert [respond(traffic, "PUT", f"/api/v1/nodes/{namespace}-n1") for namespace in traffic.tenants] == [403, None]
+    assert [tenant.is_throttled for tenant in traffic.tenants.values()] == [True, False]
+
+
+@pytest.mark.parametrize("body", [b"{", b"[]", b"{}"])
+@pytest.mark.parametrize(
+    ("path", "code"), [("/api/v1/namespaces/z000/events", 201), ("/apis/storage.k8s.io/v1/volumeattachments", None)]
+)
+def test_an_invalid_body_of_a_component_is_no_internal_error(traffic, path, code, body):
+    assert respond(traffic, "POST", path, body) == code
