@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Refuse
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from tests.sampling import sample
 from tools.corpus.branches import Branches
@@ -103,3 +103,15 @@ def test_another_case_makes_the_scheduler_retry_a_pod():
     first = [node, neighbour, running, make("scheduler", "Pod", spec={"affinity": affinity})]
     assert list_steady("scheduler", first, [Delete("Pod", "a", {"gracePeriodSeconds": 0})]) == [True, True]
     assert list_steady("scheduler", first, [Delete("Node", "zzns-n1")]) == [True, False]
+
+
+@pytest.mark.parametrize(("what", "has_trial"), [("CREATE.pods.binding", True), ("DELETE.pods", False)])
+def test_a_refused_preemption_would_keep_the_real_scheduler_busy(what, has_trial):
+    node = make("scheduler", "Node")
+    containers = [
+        {"name": "app", "image": "app:1", "resources": {"requests": {"cpu": node.object["status"]["allocatable"]["cpu"]}}}
+    ]
+    victim = make("scheduler", "Pod", "victim", spec={"containers": containers})
+    urgent = make("scheduler", "Pod", "urgent", spec={"containers": containers, "priorityClassName": "high"})
+    trial = repeat(Case("", "scheduler", [[node, victim], [Refuse(what), urgent]]), Branches())
+    assert (trial is not None) == has_trial

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from functools import cache
 from typing import NamedTuple
 
@@ -25,6 +26,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches.merge import merge_patched
+from kubeproof.impl.scheduler.process import FAILED_EVICTIONS_MAX
 from tools.corpus.branches import Branches
 from tools.corpus.crashes import catch_crashes
 from tools.corpus.goals import OUTCOME, PAIR, Goal, Write, iter_write_goals, name_change
@@ -69,6 +71,8 @@ class Experiment(ReferenceRun):
         self._answers: list[Answer] = []
         self._change = ""
         self._active_at = self.time
+        self._refusals = Counter[tuple[float, str]]()
+        """How often the scheduler's request for a path was refused, at each moment."""
 
     @property
     def case(self) -> Case:
@@ -76,9 +80,14 @@ class Experiment(ReferenceRun):
         return Case("", self.session.family.name, self.steps)
 
     @property
-    def trial(self) -> Trial:
-        """The result, once the last step is concluded."""
-        return Trial(self.case, self._observations, self._goals)
+    def trial(self) -> Trial | None:
+        """The result, once the last step is concluded.
+
+        There is none if a preemption keeps being refused. The real scheduler repeats that without a pause, so the step would
+        never end, and all cases that share that scheduler would be lost.
+        """
+        is_restless = any(count >= FAILED_EVICTIONS_MAX for count in self._refusals.values())
+        return None if is_restless else Trial(self.case, self._observations, self._goals)
 
     def begin(self) -> None:
         """Start the next step."""
@@ -141,6 +150,8 @@ class Experiment(ReferenceRun):
                 self._active_at = self.time
             elif refusal and refusal.what == what:
                 self.effects.append(Write(what, self.time - self._active_at, is_refused=True))
+                if self.session.family.has_scheduler:
+                    self._refusals[self.time, request.path] += 1
         return response
 
     def _predict(self, action: Action) -> dict[str, Object]:
@@ -158,7 +169,7 @@ class Experiment(ReferenceRun):
 
 
 def repeat(case: Case, branches: Branches) -> Trial | None:
-    """Run what is of use in a case. Return None as soon as an object is invalid. Raises Crash."""
+    """Run what is of use in a case. Return None if an object is invalid, or if there is no trial. Raises Crash."""
     experiment = Experiment(case.family, branches)
     for actions in case.steps:
         experiment.begin()

@@ -56,6 +56,8 @@ class Search:
                 self.crashes[str(crash)] = min(known, experiment.case, key=lambda case: len(encode(case)))
                 continue
             trial = experiment.trial
+            if trial is None:
+                continue
             self._hits.update(goal for goal in trial.goals if goal in self._holders)
             new = trial.goals.keys() - self._known
             # A new field is mostly read under a new outcome. Otherwise, ever fewer candidates are worth the second run.
