@@ -30,7 +30,7 @@ from kubeproof.conformance.workers.processes import Processes
 
 __all__ = ["Loss", "Throttled", "Unrecorded", "record_cases"]
 
-REAL_PLANES_PER_PROCESSOR = 2
+REAL_PLANES_PER_PROCESSOR = 4
 REFERENCE_PLANES_PER_PROCESSOR = 6
 TURN_MAX_S = 300
 
