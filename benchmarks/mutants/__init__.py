@@ -31,4 +31,10 @@ the other 107.
 
     python -m benchmarks.mutants.coverage explore/scripted
     python -m benchmarks.mutants --table benchmarks/mutants/fresh_wakeups.tsv --seconds 25
+
+conditions.py measures which outcomes of conditions the corpus, all real traces and the main job take in the controllers and in
+the scheduler. real_answers.py tries a seeded sample of the controllers' mutants on the real traces alone.
+
+    python -m benchmarks.mutants.conditions --missed
+    python -m benchmarks.mutants.real_answers --seed 2
 """

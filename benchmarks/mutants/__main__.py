@@ -6,14 +6,14 @@ import argparse
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from benchmarks.mutants import coverage
 from benchmarks.mutants.mutations import PACKAGES, Mutation, listed, sample
 from benchmarks.mutants.own_tests import try_own_tests
 from benchmarks.mutants.statements import Lines, all_statements
-from benchmarks.mutants.trial import FINDINGS, Effort, Fate, Outcome, is_run_by_imports, trial
+from benchmarks.mutants.trial import FINDINGS, Effort, Fate, Outcome, try_all
 from benchmarks.provenance import print_provenance
 from kubeproof.impl.release import DEFAULT_RELEASE
 
@@ -23,19 +23,6 @@ def executed(package: str, statements: Lines, measured: Mapping[str, coverage.Co
     own = {(path, line) for path, lines in statements.items() if path.startswith(f"impl/{package}/") for line in lines}
     files = [covered.lines for name, covered in measured.items() if name.startswith(prefix)]
     return len(own & {(path, line) for lines in files for path, numbers in lines.items() for line in numbers}) / len(own)
-
-
-def try_checks(
-    mutations: Sequence[Mutation], measured: Mapping[str, coverage.Covered], effort: Effort
-) -> Iterator[tuple[Mutation, Outcome]]:
-    """Yield the outcome of each mutant. Those that need imports of their own come first, and the others share this process's."""
-    early = [mutation for mutation in mutations if is_run_by_imports(mutation, measured)]
-    for mutation in early:
-        yield mutation, trial(mutation, coverage.load_checks, measured, effort)
-    checks = coverage.preload_checks()
-    for mutation in mutations:
-        if mutation not in early:
-            yield mutation, trial(mutation, lambda: checks, measured, effort)
 
 
 def main() -> None:
@@ -67,7 +54,7 @@ def main() -> None:
     if options.own_tests:
         outcomes = ((mutation, try_own_tests(mutation)) for mutation in mutations)
     else:
-        outcomes = try_checks(mutations, measured, Effort(options.seconds))
+        outcomes = try_all(mutations, coverage.load_checks, coverage.preload_checks, measured, Effort(options.seconds))
     for mutation, outcome in outcomes:
         fates[mutation.package][outcome.fate] += 1
         print(f"{outcome}: {mutation}", flush=True)

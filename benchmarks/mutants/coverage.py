@@ -48,6 +48,22 @@ def preload_checks() -> Mapping[str, Callable[[], str]]:
     return checks
 
 
+def measure(checks: Mapping[str, Callable[[], str]], recorder: Recorder) -> tuple[dict[str, Covered], list[str]]:
+    """Run some checks. Return the measurements of those that pass, and a sentence about each of the others."""
+    measured = {IMPORTS: Covered(0, recorder.take())}
+    failures = []
+    for name, check in checks.items():
+        begun = time.process_time()
+        with throttle_collector():  # as `verify` does
+            found = check()
+        covered = Covered(time.process_time() - begun, recorder.take())
+        if found:
+            failures.append(f"{name} finds {found} without any mutation")
+        else:
+            measured[name] = covered
+    return measured, failures
+
+
 def main() -> None:
     """Run the checks, which must find nothing, and write FILE. Mutants are tried only against those that pass."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.mutants.coverage", description=__doc__)
@@ -61,17 +77,7 @@ def main() -> None:
         from kubeproof.conformance.commands.verify.selection import read_selection  # It imports impl/.
 
         names = sorted(read_selection().intersection(names))
-    measured = {IMPORTS: Covered(0, recorder.take())}
-    failures = []
-    for name in names:
-        begun = time.process_time()
-        with throttle_collector():  # as `verify` does
-            found = checks[name]()
-        covered = Covered(time.process_time() - begun, recorder.take())
-        if found:
-            failures.append(f"{name} finds {found} without any mutation")
-        else:
-            measured[name] = covered
+    measured, failures = measure({name: checks[name] for name in names}, recorder)
     FILE.parent.mkdir(parents=True, exist_ok=True)
     FILE.write_text(json.dumps(measured))
     if failures:

@@ -8,7 +8,7 @@ import sys
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from functools import partial
 from multiprocessing.connection import Connection
@@ -88,6 +88,25 @@ class Effort(NamedTuple):
 
     seconds: float
     """No check starts that would usually end after so much processor time."""
+    last_fates: tuple[Fate, ...] = FINDINGS
+    """No check starts after one that has given the mutant such a fate."""
+
+
+def try_all(
+    mutations: Sequence[Mutation],
+    load: Callable[[], Checks],
+    preload: Callable[[], Checks],
+    coverage: Mapping[str, Covered],
+    effort: Effort,
+) -> Iterator[tuple[Mutation, Outcome]]:
+    """Yield the outcome of each mutant. Those that need imports of their own come first, and the others share one `preload`."""
+    early = [mutation for mutation in mutations if is_run_by_imports(mutation, coverage)]
+    for mutation in early:
+        yield mutation, trial(mutation, load, coverage, effort)
+    checks = preload()
+    for mutation in mutations:
+        if mutation not in early:
+            yield mutation, trial(mutation, lambda: checks, coverage, effort)
 
 
 def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], effort: Effort) -> Outcome:
@@ -141,7 +160,7 @@ def _run_until_found(checks: Checks, chosen: Chosen, effort: Effort) -> Outcome:
         else:
             latest = _run_check(name, checks[name], usual_s)
         outcome = min(outcome, latest, key=lambda each: [*Fate].index(each.fate))
-        if outcome.fate in FINDINGS:
+        if outcome.fate in effort.last_fates:
             break
     return outcome
 
