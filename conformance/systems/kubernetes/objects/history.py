@@ -93,8 +93,6 @@ class History:
     """The number of the present state."""
     observed: int = 0
     """The number of the latest state that all caches are known to have observed."""
-    observed_at_deletion: Mapping[str, int] = field(default_factory=dict)
-    """What `observed` was when the foreground deletion of each uid started. Only a script notes this."""
     observed_at_write: tuple[int, ...] = ()
     """What `observed` was at each of the `writes`. Only a script notes this."""
     read: int = 0

@@ -7,7 +7,8 @@ of trusting what the controllers report.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from math import inf
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
@@ -162,29 +163,40 @@ def _omit_stranded(objects: Objects, service: Object, addresses: list[str]) -> l
     return [address for address in addresses if address not in stranded]
 
 
-def _ends_unnoticed(write: Write) -> bool:
-    if write.old is None or write.new is None or has_ended(write.old) or not has_ended(write.new):
-        return False
-    has_same_addresses = at(write.old, "status", "podIPs") == at(write.new, "status", "podIPs")
-    return has_same_addresses and has(write.old, "Ready") == has(write.new, "Ready")
+def _digest_endpoint(pod: Object | None) -> tuple[bool, list[Object]]:
+    return has(pod, "Ready"), items(pod, "status", "podIPs")
 
 
-def find_unnoticed_ends(history: History) -> set[str]:
-    """Return the uids of the pods that have ended without a change of their readiness or addresses, and are not deleted.
+def find_unnoticed_ends(history: History, service: Object) -> list[Object]:
+    """Return the ended pods of a Service that may have been running at its last sync, and have not woken it since.
 
-    The phase of a pod wakes no Service (k8s.io/endpointslice, util/controller_utils.go, podEndpointsChanged).
+    The phase of a pod wakes no Service (k8s.io/endpointslice, util/controller_utils.go, podEndpointsChanged). This only serves
+    scripts. `kubeproof conform` reports such a pod as a known bug.
     """
-    writes = [write for write in history.writes if write.kind == "pods"]
-    deleted = {uid(write.value) for write in writes if is_deleted(write.new)}
-    return {uid(write.value) for write in writes if _ends_unnoticed(write)} - deleted
+    selector = service["spec"].get("selector")
+    if not (selector and history.observed_at_write):
+        return []
+    writes = history.writes
+    # Each write of the Service starts a sync, which omits the pods whose end the cache has by then.
+    latest = max(index for index, write in enumerate(writes) if uid(write.value) == uid(service))
+
+    def is_unnoticed(pod: Object) -> bool:
+        own = {index: write for index, write in enumerate(writes) if uid(write.value) == uid(pod)}
+        end = min(index for index, write in own.items() if has_ended(write.value))
+        # After a broken watch, one event has all changes since the version that was cached.
+        cached = [write.old for index, write in own.items() if history.observed_at_write[end] <= index <= end and write.old]
+        return end >= history.observed_at_write[latest] and _digest_endpoint(pod) in map(_digest_endpoint, cached)
+
+    pods = [pod for pod in history.objects.all("pods", namespace(service)) if selector.items() <= labels(pod).items()]
+    return [pod for pod in pods if has_ended(pod) and not is_deleted(pod) and is_unnoticed(pod)]
 
 
-def _is_lingering(history: History, service: Object, address: str) -> bool:
-    """Whether a Service that publishes unready pods may keep an address, since the end of its pod has not woken it."""
-    if not (history.observed_at_write and service["spec"].get("selector") and service["spec"].get("publishNotReadyAddresses")):
-        return False
-    ended = filter(has_ended, history.objects.all("pods", namespace(service)))
-    return any({"ip": address} in items(pod, "status", "podIPs") and uid(pod) in find_unnoticed_ends(history) for pod in ended)
+def _omit_lingering(history: History, service: Object, addresses: Iterable[str], wanted: list[str]) -> list[str]:
+    """Return the published addresses without the surplus ones of ended pods. A new pod may have the same address."""
+    ended = find_unnoticed_ends(history, service) if service["spec"].get("publishNotReadyAddresses") else []
+    lingering = Counter(address["ip"] for pod in ended for address in items(pod, "status", "podIPs"))
+    published = Counter(addresses)
+    return sorted((published - ((published - Counter(wanted)) & lingering)).elements())
 
 
 def _has_address_for(pod: Object, service: Object) -> bool:
@@ -250,10 +262,9 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
         listed = {address["ip"] for subset in items(endpoints, "subsets") for address in items(subset, "addresses")}
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
         families = [family] if spec.get("selector") else ["IPv4", "IPv6"]  # Mirroring ignores those of the Service.
-        ready = sorted(address for type_ in families for address in _list_ready_endpoints(objects, service, type_))
-        lingering = {address for address in {*ready, *listed} - {*wanted} if _is_lingering(history, service, address)}
-        ready = [address for address in ready if address not in lingering]
-        listed -= lingering
+        ready = [address for type_ in families for address in _list_ready_endpoints(objects, service, type_)]
+        ready = _omit_lingering(history, service, ready, wanted)
+        listed = {*_omit_lingering(history, service, listed, wanted)}
         if ready != wanted and not (spec.get("selector") and ready == _omit_stranded(objects, service, wanted)):
             yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.

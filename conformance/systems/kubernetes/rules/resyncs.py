@@ -23,7 +23,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     finalizers,
     is_deleted,
     items,
+    labels,
     name,
+    namespace,
     owners,
     uid,
 )
@@ -110,7 +112,7 @@ def _releases_garbage(write: Write, history: History) -> bool:
     return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.get_by_uid("jobs", owner)
 
 
-def is_deleted_in_foreground(value: Object | None) -> bool:
+def _is_deleted_in_foreground(value: Object | None) -> bool:
     """Whether an object is terminating, and waits for its dependents."""
     return is_deleted(value) and FOREGROUND in finalizers(value)
 
@@ -130,10 +132,11 @@ def _collects_late_dependent(write: Write, history: History) -> bool:
         return False
 
     def is_late(owner: str) -> bool:
-        unobserved = history.writes[history.observed_at_deletion[owner] :]
+        waits = [uid(earlier.value) == owner and _is_deleted_in_foreground(earlier.new) for earlier in history.writes]
+        unobserved = history.writes[history.observed_at_write[waits.index(True)] :]
         return any(uid(later.value) == uid(write.value) and owner not in _list_owner_uids(later.old) for later in unobserved)
 
-    waiting = [owner for owner in named if is_deleted_in_foreground(stored[owner])]
+    waiting = [owner for owner in named if _is_deleted_in_foreground(stored[owner])]
     return bool(waiting) and all(map(is_late, waiting))
 
 
@@ -150,7 +153,9 @@ def _withdraws_ended_pods(write: Write, history: History) -> bool:
     """Whether a Service only loses pods whose end has not woken it."""
     before = _list_published_pods(write.old)
     after = _list_published_pods(write.new)
-    return after < before and before - after <= find_unnoticed_ends(history)
+    its_name = name(write.value) if write.kind == "endpoints" else labels(write.value).get("kubernetes.io/service-name", "")
+    service = history.objects.get("services", its_name, namespace(write.value))
+    return service is not None and after < before and before - after <= {*map(uid, find_unnoticed_ends(history, service))}
 
 
 RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {

@@ -22,13 +22,12 @@ from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT, Processes, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
-from kubeproof.conformance.systems.kubernetes.rules.resyncs import is_deleted_in_foreground
 from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, RESYNC, WRITE, Outcome
 from kubeproof.conformance.systems.kubernetes.rules.volumes import PROTECTOR
 from kubeproof.conformance.systems.kubernetes.scripted.caches import (
@@ -515,9 +514,6 @@ class Execution(Processes):
             self._offer_race(request.headers["user-agent"], _parse_resource(request), stored)
 
     def _note_write(self, write: Write) -> None:
-        if is_deleted_in_foreground(write.new) and not is_deleted_in_foreground(write.old):
-            history = self.history
-            history.observed_at_deletion = {**history.observed_at_deletion, uid(write.value): history.observed}
         self.history.observed_at_write += (self.history.observed,)
         self._record_step(WRITE, write, cause=write)
 

@@ -9,15 +9,22 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import resyncs
 from kubeproof.conformance.systems.kubernetes.rules.readiness import endpoints_are_ready_pods
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
-from kubeproof.conformance.systems.kubernetes.scripted.objects import owner, report
+from kubeproof.conformance.systems.kubernetes.scripted.objects import WEB, owner, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Delay, create, delete, patch
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.readiness import create_pod_at
+from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.controller import no_keys
 from kubeproof.impl.client.requests import CONFIG_MAPS, NODES, PODS, SECRETS, SERVICES
+from kubeproof.impl.controllers.bugs import Bugs
+from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
+from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.queue import SchedulingQueue
 
 RULE = resyncs.resync_changes_nothing
+PUBLISH = patch(SERVICES, "web", spec={"publishNotReadyAddresses": True})
+END_UNREADY = report("p", "False"), report("p", "False", "Failed")
 
 
 def run(script):
@@ -154,10 +161,44 @@ def test_the_end_of_an_unready_pod_wakes_no_service(actor, monkeypatch):
 
 @pytest.mark.parametrize(("was_ready", "violated"), [("False", set()), ("True", {"endpoints_are_ready_pods"})])
 def test_a_service_that_publishes_unready_pods_may_keep_only_one_that_ends_unready(was_ready, violated):
-    publish = patch(SERVICES, "web", spec={"publishNotReadyAddresses": True})
-    actions = [report("p", was_ready), publish, report("p", "False", "Failed"), Converge(1)]
+    actions = [report("p", was_ready), PUBLISH, report("p", "False", "Failed"), Converge(1)]
     script = without_events("endpoints", PODS)._replace(rules=[endpoints_are_ready_pods], actions=actions)
     assert run(script)[-1].violated == violated
+
+
+def test_a_later_change_of_a_service_must_withdraw_an_ended_pod():
+    annotate = patch(SERVICES, "web", metadata={"annotations": {"a": "b"}})
+    assert "-controller updates Endpoint" in find(
+        without_events("endpoints", SERVICES)._replace(actions=[*END_UNREADY, annotate])
+    )
+
+
+def test_a_service_must_not_start_to_publish_a_pod_that_has_ended():
+    script = SCRIPTS["endpoints"]()._replace(rules=[endpoints_are_ready_pods], actions=[*END_UNREADY, PUBLISH, Converge(1)])
+    assert not run(script)[-1].violated
+    faulty = endpoint_slices(DEFAULT, bugs=Bugs(ended_pods_published=True))
+    controllers = [faulty if controller.name == faulty.name else controller for controller in script.controllers]
+    assert run(script._replace(controllers=controllers))[-1].violated == {"endpoints_are_ready_pods"}
+
+
+@pytest.mark.parametrize(
+    "actions",
+    [
+        [Delay(["pods"]), *END_UNREADY[1:], PUBLISH],
+        [PUBLISH, Delay(["pods"], EXPIRE), report("p"), *END_UNREADY[1:]],
+    ],
+    ids=["delayed", "merged with the readiness"],
+)
+def test_a_faulty_watch_may_hide_the_end_of_a_pod(actions):
+    script = SCRIPTS["endpoints"]()._replace(actions=[report("p", "False"), *actions, Converge(1)])
+    last = run(script)[-1]
+    assert not last.violated
+    assert "10.0.0.1" in str(last.objects.get("endpoints", "web", "default")["subsets"])
+
+
+def test_a_new_pod_may_have_the_address_of_one_that_lingers():
+    actions = [PUBLISH, report("p", "False"), create_pod_at("r", WEB, "10.0.0.1"), report("p", "False", "Failed"), Converge(1)]
+    assert not run(SCRIPTS["endpoints"]()._replace(actions=actions))[-1].violated
 
 
 def test_the_end_of_a_ready_pod_must_wake_its_service():
