@@ -5,13 +5,13 @@ See pkg/controller/controller_ref_manager.go.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Change, Failed, Keys, sent
 from kubeproof.impl.client.owners import controller_of
-from kubeproof.impl.client.requests import Object, Resource, get, patch
+from kubeproof.impl.client.requests import REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, get, patch
 from kubeproof.impl.client.view import Key, View, by_controller, by_namespace, key_of
 from kubeproof.impl.controllers.pods import is_deleted, reference_to
 
@@ -140,6 +140,24 @@ def claimer_keys(kind: str, resource: Resource) -> Keys:
             owners = view.select(resource, by_namespace, namespace)
             found |= {key_of(owner): None for owner in owners if selects(owner, change.new)}
         return found
+
+    return keys
+
+
+def pod_claimer_keys(kind: str, resource: Resource) -> Keys:
+    """The same for the controllers that treat each change of a terminating pod as its deletion (updatePod).
+
+    That queues only the pod's present controller. ReplicaSets also queue the former one if the labels have changed.
+    """
+    claimers = claimer_keys(kind, resource)
+
+    def keys(view: View, change: Change) -> Iterable[Hashable]:
+        if change.new is None or not is_deleted(change.new):
+            return claimers(view, change)
+        is_relabelled = change.old is not None and labels_of(change.old) != labels_of(change.new)
+        if not (is_relabelled and resource in (REPLICA_SETS, REPLICATION_CONTROLLERS)):
+            change = change._replace(old=None)
+        return dict.fromkeys(resolve_controllers(kind, resource, view, change))
 
     return keys
 

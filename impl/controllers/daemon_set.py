@@ -27,7 +27,7 @@ from kubeproof.impl.client.requests import (
     replace,
 )
 from kubeproof.impl.client.view import Key, View, by_node, key_of
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of
+from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, labels_of, pod_claimer_keys
 from kubeproof.impl.controllers.batches import create_slowly
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.daemon_pods import Fit, Placement, by_target, is_updated, new_pod, target_of
@@ -310,7 +310,7 @@ def daemon_set(
     """The controller for all DaemonSets. `pick` decides which nodes a rolling update takes next."""
     watches = (
         Watched(DAEMON_SETS),
-        Watched(PODS, claimer_keys("DaemonSet", DAEMON_SETS)),
+        Watched(PODS, pod_claimer_keys("DaemonSet", DAEMON_SETS)),
         Watched(NODES, partial(_node_keys, bugs)),
         Watched(CONTROLLER_REVISIONS, _revision_keys),
     )

@@ -111,6 +111,8 @@ def _of_stateful_set(owner: Object, write: Write) -> Iterator[Report]:
     noun = {PODS: "Pod", PERSISTENT_VOLUME_CLAIMS: "Claim"}.get(write.resource)
     if verb is None or noun is None:
         return
+    if verb == "Create" and write.response.code == 409:  # An object that exists already is not reported (CreateStatefulPod).
+        return
     action = f"{verb} {noun} {write.name} in StatefulSet {owner['metadata']['name']}"
     if write.problem:
         yield Report(owner, f"Failed{verb}", f"{action} failed error: {write.problem}", WARNING)
@@ -132,19 +134,25 @@ def _of_deployment(owner: Object, write: Write) -> Iterator[Report]:
 
 def _of_job(job: Object, write: Write) -> Iterator[Report]:
     yield from _of_pods(job, write)
-    if write.resource != JOBS or write.before is None:
+    if write.resource != JOBS:
         return
-    for type_ in ("Suspended", "Complete", "Failed"):
-        # A user may have written a condition twice, or without a reason. The controller reads and updates only the first.
-        found = condition(write.response.body, type_)
-        if not found or (condition(write.before, type_) or {}).get("status", "False") == found["status"]:
-            continue
-        if type_ == "Complete":
-            yield Report(job, "Completed", "Job completed")
-        elif type_ == "Failed":
-            yield Report(job, found.get("reason", ""), found.get("message", ""), WARNING)
-        else:
-            yield Report(job, found.get("reason", "").removeprefix("Job"), found.get("message", ""))
+    find_changed = partial(_find_changed_condition, write.before or job, json.loads(write.request.body))
+    # A suspension is reported before its status is written, and so even if that fails (syncJob).
+    if suspension := find_changed("Suspended"):
+        yield Report(job, suspension["reason"].removeprefix("Job"), suspension["message"])
+    if write.problem:
+        return
+    if find_changed("Complete"):
+        yield Report(job, "Completed", "Job completed")
+    if failure := find_changed("Failed"):
+        yield Report(job, failure.get("reason", ""), failure.get("message", ""), WARNING)
+
+
+def _find_changed_condition(old: Object, new: Object, type_: str) -> Object | None:
+    """Return a Job's new condition if it differs in more than its times. Of two with one type, only the first counts."""
+    before, after = condition(old, type_) or {}, condition(new, type_) or {}
+    is_changed = any(before.get(field, "") != after.get(field, "") for field in ("status", "reason", "message"))
+    return after if is_changed else None
 
 
 DESCRIPTIONS: dict[str, tuple[Resource, Describe]] = {

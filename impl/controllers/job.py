@@ -36,7 +36,7 @@ from kubeproof.impl.client.requests import JOBS, PODS, Object, delete_by_name, r
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
 from kubeproof.impl.client.work_queue import Retries
-from kubeproof.impl.controllers.adoption import candidates, claim, claimer_keys, list_orphans, selects
+from kubeproof.impl.controllers.adoption import candidates, claim, list_orphans, pod_claimer_keys, selects
 from kubeproof.impl.controllers.job_indexes import shown_indexes
 from kubeproof.impl.controllers.job_pods import FINALIZER, Backoff, consequence, has_failed, index_of, is_indexed, is_tracked
 from kubeproof.impl.controllers.job_progress import (
@@ -324,7 +324,7 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key | tuple[str, Key]]:
 
     A pod that names a Job is only looked at once it is being deleted, since the cache may just lack that Job (updatePod).
     """
-    yield from claimer_keys("Job", JOBS)(view, change)  # type: ignore[misc]
+    yield from pod_claimer_keys("Job", JOBS)(view, change)  # type: ignore[misc]
     pod = change.new
     if pod and is_tracked(pod) and (not controller_of(pod) or (is_deleted(pod) and _is_abandoned(view, pod))):
         yield "pod", key_of(pod)

@@ -18,7 +18,7 @@ from kubeproof.impl.client.owners import controller_of
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS, REPLICATION_CONTROLLERS, Object, Resource, create, delete_by_name
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, by_controller, key_of
-from kubeproof.impl.controllers.adoption import claim, claimer_keys, get_selector, labels_of, list_orphans
+from kubeproof.impl.controllers.adoption import claim, get_selector, labels_of, list_orphans, pod_claimer_keys
 from kubeproof.impl.controllers.batches import create_slowly
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.deletion_order import least_missed
@@ -50,7 +50,7 @@ class Census(TypedDict):
 
 def replica_set(bugs: Bugs, pick: Pick = first, *, is_expecting: bool = False) -> Controller:
     """Return the controller for all ReplicaSets. While it `is_expecting` its own writes of pods, it only writes the status."""
-    pod_keys = no_keys if bugs.pod_events_ignored else claimer_keys("ReplicaSet", REPLICA_SETS)
+    pod_keys = no_keys if bugs.pod_events_ignored else pod_claimer_keys("ReplicaSet", REPLICA_SETS)
     watches = (Watched(REPLICA_SETS), Watched(PODS, pod_keys))
     return Controller(
         "replicaset-controller",
@@ -63,7 +63,8 @@ def replica_set(bugs: Bugs, pick: Pick = first, *, is_expecting: bool = False) -
 
 def replication_controller(bugs: Bugs, pick: Pick = first, *, is_expecting: bool = False) -> Controller:
     """Return the controller for all ReplicationControllers."""
-    watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)))
+    pod_keys = pod_claimer_keys("ReplicationController", REPLICATION_CONTROLLERS)
+    watches = (Watched(REPLICATION_CONTROLLERS), Watched(PODS, pod_keys))
     return Controller(
         "replication-controller", watches, partial(_reconcile, bugs, pick, is_expecting, REPLICATION_CONTROLLERS), expects=(PODS,)
     )

@@ -5,8 +5,12 @@ import pytest
 from kubeproof.impl.client.controller import Controller, Next
 from kubeproof.impl.client.requests import JOBS, PODS
 from kubeproof.impl.controllers.adoption import claim
+from kubeproof.impl.controllers.bugs import AS_RELEASED
+from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.job_pods import FINALIZER
+from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.controllers.stateful_set import stateful_set
 from tests.impl.syncs import (
     DELETED,
     KEY,
@@ -88,3 +92,20 @@ def test_an_orphan_queues_the_owners_that_may_adopt_it_now(old, new, keys):
 def test_a_change_of_the_controller_queues_the_former_and_the_present_one():
     other = make("Job", "other", spec={"selector": SELECTOR})
     assert list_keys(JOB, OWN, make_pod("a", owner=other), OWNER, other) == [KEY, KEY._replace(name="other")]
+
+
+@pytest.mark.parametrize(
+    ("controller", "kind", "labels", "keys"),
+    [
+        (JOB, "Job", OTHER, []),
+        (DAEMON_SET, "DaemonSet", OTHER, []),
+        (replica_set(AS_RELEASED), "ReplicaSet", {}, []),
+        (replica_set(AS_RELEASED), "ReplicaSet", OTHER, [KEY]),
+        (stateful_set(AS_RELEASED), "StatefulSet", {}, [KEY]),
+    ],
+)
+def test_which_former_controllers_a_terminating_pod_queues(controller, kind, labels, keys):
+    owner = make(kind, spec={"selector": SELECTOR})
+    old = make_pod("web-0", owner=owner, metadata=DELETED)
+    assert list_keys(controller, old, edit(old, metadata={"ownerReferences": None} | labels), owner) == keys
+    assert list_keys(controller, old, edit(old, metadata=OTHER), owner) == [KEY]

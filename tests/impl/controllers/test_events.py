@@ -35,6 +35,12 @@ def test_a_repeated_failure_is_counted(bench: Bench, kind: str) -> None:
     assert event["count"] > 1
 
 
+def test_a_pod_that_exists_already_is_no_failure(bench: Bench) -> None:
+    bench.create("Pod", "web-0", spec=template()["spec"])
+    bench.create("StatefulSet", "web", spec=workload())
+    assert bench.events("StatefulSet") == []
+
+
 def test_a_flood_is_dropped(bench: Bench) -> None:
     bench.create("ReplicaSet", "web", spec=workload(replicas=BURST + 5))
     assert len(bench.events("ReplicaSet")) == BURST
@@ -46,6 +52,13 @@ def test_job(bench: Bench, image: str, end: str) -> None:
     bench.patch("Job", "once", {"spec": {"suspend": False}})
     assert [each.partition(":")[0] for each in bench.events("Job")] == ["Suspended", "SuccessfulCreate", "Resumed", end]
     assert {each["count"] for each in bench.all("Event")} == {1}
+
+
+def test_a_job_is_resumed_even_if_its_new_start_time_is_rejected(bench: Bench) -> None:
+    bench.create("Job", "once", spec={"template": template(restartPolicy="Never")})
+    status = {"status": {"conditions": [{"type": "Suspended", "status": "False"}]}}
+    bench.patch("Job", "once", status, "/status")
+    assert "Resumed: Job resumed" in bench.events("Job")
 
 
 @pytest.mark.parametrize(("name", "reason"), [("", "FailedBinding"), ("fast", "ProvisioningFailed")])
