@@ -30,6 +30,7 @@ from kubeproof.conformance.record.etcd import load
 from kubeproof.conformance.record.kubernetes import retries
 from kubeproof.conformance.run import fault_commands
 from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S
+from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX
 
 OF_COMPONENTS = (
     HarnessLimit(
@@ -50,6 +51,7 @@ OF_COMPONENTS = (
         f"{stage.START_MAX_S} s without a watch, or {stage.BUSY_MAX_S} s without rest",
         "The cases that share the component's process could not be run.",
     ),
+    HarnessLimit(f"{WRITES_MAX} writes in one step", "Further writes of that case are refused, and the run cannot agree."),
     HarnessLimit(
         f"{REPETITIONS} repetitions", "A case whose difference has not recurred, and that no run agrees with, is `unknown`."
     ),

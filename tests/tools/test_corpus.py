@@ -1,13 +1,17 @@
 """The generator of the conformance corpus, and the loop that records its cases."""
 
+import gzip
 import os
 import subprocess
 import sys
+from itertools import product
 
 import msgspec
 import pytest
 from msgspec import structs
 
+from kubeproof.conformance.conform.corpus.recorder import Throttled
+from kubeproof.conformance.conform.corpus.result import RECORDED
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Recording, Refuse
@@ -16,8 +20,10 @@ from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.client.controller import Watched
+from kubeproof.impl.client.requests import replace
 from kubeproof.impl.controllers import role_aggregation
 from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
+from kubeproof.impl.release import Release
 from tools.corpus.__main__ import _parse_options
 from tools.corpus.branches import ROOT, Branches
 from tools.corpus.chance import FURTHER, HOSTILE, count_steady_steps
@@ -28,7 +34,7 @@ from tools.corpus.isolation import is_apart
 from tools.corpus.loop import Loop
 from tools.corpus.material import MATERIALS, RELEASE
 from tools.corpus.reads import Reads
-from tools.corpus.recording import read_version, record_twice
+from tools.corpus.recording import read_version, record_twice, spins_as_released
 from tools.corpus.selection import reduce_trial
 from tools.corpus.slots import locate
 
@@ -107,6 +113,21 @@ def test_a_planted_crash_is_found_and_reduced(plant):
     plant(watches=miss_changes(lambda change: not change.value["metadata"]["labels"]["zzns"]))
     crashes = generate("roles", 1, Branches(), candidates=25, count=1).crashes
     assert sum(map(len, crashes["KeyError in test_corpus.py, <lambda>"].steps)) <= 2
+
+
+@pytest.mark.parametrize(("reference_does", "is_throttled"), [*product(["rest", "spin", "raise"], [False, True])])
+def test_only_a_spin_that_kubernetes_shares_is_excused(plant, reference_does, is_throttled):
+    case = make_case("roles", [Create(SUM)])
+    recording = (Throttled if is_throttled else Recording)(*structs.astuple(record(case)))
+
+    def toggle(view, _memory, key, _now):
+        role = view.get(CLUSTER_ROLES, key)
+        labels = {"odd": None if "odd" in role["metadata"].get("labels", {}) else ""}
+        yield replace(CLUSTER_ROLES.path(*key), merge_patched(role, {"metadata": {"labels": labels}}))
+
+    if reference_does != "rest":
+        plant(reconcile=toggle if reference_does == "spin" else None)
+    assert spins_as_released(case, lambda _: [recording], RELEASE) == (reference_does == "spin" and is_throttled)
 
 
 def test_a_reduced_case_keeps_its_goal_and_nothing_else():
@@ -255,10 +276,15 @@ def test_poor_cases_do_not_replace_good_ones(renew):
     assert (is_well, names) == (False, ["good"])
     assert "the corpus stays as it is, since the cases that agree cover only" in output
 
-    assert renew([good], version="v1.36.0")[:2] == (True, ["good"])
-    is_well, names, output = renew([poor, good])
+    is_well, names, output = renew([poor, good], version="v1.36.0")
     assert (is_well, names) == (False, ["good"])
-    assert f"it has the answers of v1.36.0, which is newer than {VERSION}" in output
+    assert f"it has the answers of {VERSION}, and not of v1.36.0" in output
+
+
+@pytest.mark.parametrize("family", MATERIALS)
+def test_conform_knows_the_release_of_each_shipped_family(family):
+    with gzip.open(files.get_shipped_path(family)) as file:
+        assert Release.parse(msgspec.json.decode(next(file))["kubernetes"]) is RECORDED
 
 
 def test_a_run_that_has_dropped_its_cases_fails(renew):

@@ -52,18 +52,21 @@ def main() -> int:
     loops = [Loop(family, options.folder, branches) for family in families]
     if options.step == "recheck":
         return _decide([loop.compare_again() for loop in loops])
+    if options.step == "generate":
+        return _decide([loop.generate(options.seed, options.candidates, options.cases) for loop in loops])
     results = []
     try:
-        version = "" if options.step == "generate" else read_version()
+        version = read_version()
         if options.step != "record":
-            results += [loop.generate(options.seed, options.candidates, options.cases) for loop in loops]
-        if options.step != "generate":
-            cases = {loop: loop.read_cases() for loop in loops}
-            record = partial(record_cases, programs=Programs(), limits=Limits())
-            recordings = record_twice([case for some in cases.values() for case in some], record)
-            for loop, some in cases.items():
-                own = {case.name: recordings[case.name] for case in some}
-                results.append(loop.compare(own, version, replaces_corpus=options.step != "try"))
+            for loop in loops:
+                loop.generate(options.seed, options.candidates, options.cases)
+        cases = {loop: loop.read_cases() for loop in loops}
+        record = partial(record_cases, programs=Programs(), limits=Limits())
+        recordings = record_twice([case for some in cases.values() for case in some], record)
+        for loop, some in cases.items():
+            own = {case.name: recordings[case.name] for case in some}
+            results.append(loop.compare(own, version, replaces_corpus=options.step != "try"))
+            results.append(loop.excuse_crashes(record, version))
     except (InvalidInput, FileNotFoundError) as error:
         print(error, file=sys.stderr)
         return INVALID_INPUT

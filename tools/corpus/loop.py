@@ -16,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_cas
 from kubeproof.impl.release import Release
 from tools.corpus.branches import Branches
 from tools.corpus.generation import describe_coverage, generate, weigh_cases
-from tools.corpus.recording import Comparison, compare_all, describe_differences
+from tools.corpus.recording import Comparison, Record, compare_all, describe_differences, spins_as_released
 
 DROPPED_SHARE_MAX = 0.25
 """Races that the generator misses cost far fewer cases. Beyond this share, a run says too little about the reference."""
@@ -35,13 +35,13 @@ class Loop:
         )
 
     def generate(self, seed: int, candidates: int | None, count: int | None) -> bool:
-        """Write new cases, and those on which the reference crashes."""
+        """Write new cases, and those on which the reference raises or spins."""
         cases, goals, crashes = generate(self._family, seed, self._branches, candidates, count)
         encoder = msgspec.json.Encoder(order="deterministic")
         _write(self._cases, encoder.encode_lines(cases))
         _write(self._crashes, encoder.encode_lines(crashes.values()))
         for text, case in crashes.items():
-            print(f"\nThe reference crashes: {text} ({self._crashes})", *describe_case(case), "", sep="\n  ")
+            print(f"\nThe reference crashes in {case.name}: {text} ({self._crashes})", *describe_case(case), "", sep="\n  ")
         coverage = ", ".join(describe_coverage(self._family, goals, self._branches))
         print(f"{self._family}: {format_count(len(cases), 'case')} in {self._cases}\n  {coverage}", flush=True)
         return not crashes
@@ -49,6 +49,14 @@ class Loop:
     def read_cases(self) -> list[Case]:
         """Return the cases that were generated last."""
         return msgspec.json.Decoder(Case).decode_lines(self._cases.read_bytes())
+
+    def excuse_crashes(self, record: Record, version: str) -> bool:
+        """Run the cases on which the reference has crashed. It may only spin, and only where Kubernetes does so, too."""
+        cases = msgspec.json.Decoder(Case).decode_lines(self._crashes.read_bytes()) if self._crashes.exists() else []
+        excused = [case for case in cases if spins_as_released(case, record, Release.parse(version))]
+        for case in excused:
+            print(f"{self._family}: Kubernetes {version} does not come to rest in {case.name} either")
+        return excused == cases
 
     def compare(self, recordings: dict[str, list[Recording]], version: str, *, replaces_corpus: bool) -> bool:
         """Compare new recordings, and save those that differ in place of the former ones."""
@@ -90,8 +98,8 @@ class Loop:
     def _describe_loss(self, recordings: Sequence[Recording], version: str) -> str:
         """Return why these recordings are worse than the shipped ones, or "" if they are not."""
         shipped_version, shipped = self._read_shipped() or (version, [])
-        if Release.parse(version).minor < Release.parse(shipped_version).minor:
-            return f"it has the answers of {shipped_version}, which is newer than {version}"
+        if Release.parse(version) is not Release.parse(shipped_version):
+            return f"it has the answers of {shipped_version}, and not of {version}"
         new, old = weigh_cases(recordings, self._branches), weigh_cases(shipped, self._branches)
         return f"the cases that agree cover only {new / old:.0%} as much" if new < KEPT_WEIGHT_MIN * old else ""
 

@@ -13,6 +13,7 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Observation
 from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.controller import Change, Controller, Watched
 from kubeproof.impl.client.manager import ControllerManager
@@ -106,8 +107,8 @@ def _make_contrary() -> dict[str, Controller]:
     controllers = (
         daemon_set(_pick_last, OPTIONS.hashed),
         job_controller(_pick_last),
-        endpoint_slices(OPTIONS, _pick_last, pick_slices=_pick_last, pick_families=_pick_last, bugs=AS_RELEASED),
-        mirroring.ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(mirroring.reconcile, pick=_pick_last)),
+        endpoint_slices(OPTIONS, _pick_last, pick_slices=_pick_last_names, pick_families=_pick_last, bugs=AS_RELEASED),
+        mirroring.ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(mirroring.reconcile, pick=_pick_last_names)),
         disruption._replace(watches=(*disruption.watches, Watched(PODS, _find_all_budgets))),
     )
     return {controller.name: with_events(controller) for controller in controllers}
@@ -115,6 +116,11 @@ def _make_contrary() -> dict[str, Controller]:
 
 def _pick_last(candidates: Sequence[Any], count: int) -> Sequence[Any]:
     return candidates[::-1][:count]
+
+
+def _pick_last_names(slices: Sequence[Any], count: int) -> Sequence[Any]:
+    """A sync orders its slices several times, so reversing them each time would restore the usual order."""
+    return _pick_last(sorted(slices, key=lambda value: at(value, "metadata", "name") or ""), count)
 
 
 def _find_all_budgets(view: View, change: Change) -> Iterator[Hashable]:

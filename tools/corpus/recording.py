@@ -11,12 +11,15 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.conform.corpus.recorder import Throttled
 from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.reference import play
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
 from tools.corpus.crashes import Crash, catch_crashes
 
@@ -58,6 +61,17 @@ def record_twice(cases: Sequence[Case], record: Record) -> dict[str, list[Record
             if isinstance(result, Recording):
                 recordings[result.name].append(result)
     return recordings
+
+
+def spins_as_released(case: Case, record: Record, release: Release) -> bool:
+    """Return whether neither the reference nor the real programs ever stop writing in a case."""
+    try:
+        with catch_crashes():
+            for _ in play(case, release):
+                pass
+    except Crash as crash:
+        return isinstance(crash.__cause__, Unrest) and any(isinstance(result, Throttled) for result in record([case]))
+    return False
 
 
 def compare_all(recordings: dict[str, list[Recording]], release: Release) -> Comparison:
