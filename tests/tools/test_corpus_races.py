@@ -115,3 +115,15 @@ def test_a_refused_preemption_would_keep_the_real_scheduler_busy(what, has_trial
     urgent = make("scheduler", "Pod", "urgent", spec={"containers": containers, "priorityClassName": "high"})
     trial = repeat(Case("", "scheduler", [[node, victim], [Refuse(what), urgent]]), Branches())
     assert (trial is not None) == has_trial
+
+
+@pytest.mark.parametrize(("blocks", "is_kept"), [(True, True), (False, False)])
+def test_a_starting_collector_may_observe_an_owner_before_its_dependent(blocks, is_kept):
+    def create(name, **metadata):
+        return Create({"kind": "ConfigMap", "metadata": {"name": name, **metadata}})
+
+    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "a", "uid": "{uid ConfigMap/a}"}
+    held = create("b", ownerReferences=[owner | {"blockOwnerDeletion": True}], finalizers=["example.com/hold"])
+    other = create("c", ownerReferences=[owner | {"blockOwnerDeletion": blocks}])
+    deletion = Delete("ConfigMap", "a", {"propagationPolicy": "Foreground"})
+    assert list_steady("collector", [create("a"), held, other, deletion]) == [is_kept]

@@ -13,12 +13,12 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Observation
 from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
-from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, owners, uid
 from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.client.controller import Change, Controller, Watched
+from kubeproof.impl.client.controller import Change, Controller, Keys, Watched
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Requests
-from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, create, delete_by_name
+from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, Object, create, delete_by_name
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.client.workers import Workers
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
@@ -29,7 +29,9 @@ from kubeproof.impl.controllers.daemon_set import daemon_set
 from kubeproof.impl.controllers.disruption import disruption_controller
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.job import job_controller
+from kubeproof.impl.controllers.kinds import kind_of
 from kubeproof.impl.release import Release
 from tools.corpus.isolation import DOMAINS
 
@@ -104,12 +106,14 @@ def _find_contrary(family: Family) -> list[Controller]:
 def _make_contrary() -> dict[str, Controller]:
     """Return the controllers that go by the order of a map. The ties of a ReplicaSet go by uids, which the seed varies."""
     disruption = disruption_controller(AS_RELEASED)
+    collector = garbage_collector(AS_RELEASED)
     controllers = (
         daemon_set(_pick_last, OPTIONS.hashed),
         job_controller(_pick_last),
         endpoint_slices(OPTIONS, _pick_last, pick_slices=_pick_last_names, pick_families=_pick_last, bugs=AS_RELEASED),
         mirroring.ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(mirroring.reconcile, pick=_pick_last_names)),
         disruption._replace(watches=(*disruption.watches, Watched(PODS, _find_all_budgets))),
+        collector._replace(watches=tuple(each._replace(keys=partial(_omit_late, each.keys)) for each in collector.watches)),
     )
     return {controller.name: with_events(controller) for controller in controllers}
 
@@ -128,3 +132,17 @@ def _find_all_budgets(view: View, change: Change) -> Iterator[Hashable]:
     for budget in view.all(POD_DISRUPTION_BUDGETS):
         if selector_of(budget["spec"].get("selector")).matches(labels_of(change.value)):
             yield key_of(budget)
+
+
+def _omit_late(find_keys: Keys, view: View, change: Change) -> Iterator[Hashable]:
+    """A starting garbage collector may observe an owner first. It then overlooks the dependents that do not block that owner."""
+    for key in find_keys(view, change):
+        value = view.get(*key) if change.is_initial and isinstance(key, Item) else None
+        if value is None or is_deleted(value) or not all(_is_harmless(view, reference) for reference in owners(value)):
+            yield key
+
+
+def _is_harmless(view: View, reference: Object) -> bool:
+    """Whether a reference names a cached owner, and does not block its deletion."""
+    kind = kind_of(view, reference)
+    return bool(kind and not reference.get("blockOwnerDeletion") and reference["uid"] in map(uid, view.all(kind.resource)))
