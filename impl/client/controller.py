@@ -122,6 +122,8 @@ class Controller(NamedTuple):
     """Further collections in which it waits for its own writes, in the releases that give it a ConsistencyStore."""
     shares_reads: Callable[[Release], bool] = lambda _release: False
     """Returns whether, in a release, the keys that are due together share the responses to their reads (batches.py)."""
+    is_serial: bool = False
+    """Whether it syncs only one key in each turn, so that its cache can receive the writes for that key before the next."""
 
     def find_awaited(self, release: Release) -> tuple[Resource, ...] | None:
         """Return the collections in which it waits for its own writes in a release. None means all."""

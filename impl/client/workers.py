@@ -253,8 +253,11 @@ class _Worker:
         if self._shares_reads:
             yield from self.batches.work(keys, lambda key: self.work_on(key, now, user_agent))
             return
-        for key in keys:
-            yield from self.work_on(key, now, user_agent)
+        for position, key in enumerate(keys):
+            if position and self.controller.is_serial:
+                self.queue.add_at(key, now)
+            else:
+                yield from self.work_on(key, now, user_agent)
 
     def work_on(self, key: Hashable, now: float, user_agent: str) -> Requests:
         """Run the step for a key, unless what the last one has written was not seen yet."""

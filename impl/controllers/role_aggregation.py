@@ -45,4 +45,6 @@ def _reconcile(view: View, _memory: None, key: Key, _now: float) -> Work:
         yield from sent(Request("PATCH", CLUSTER_ROLES.path(*key), query, {"content-type": APPLY_PATCH}, body))
 
 
-ROLE_AGGREGATION = Controller(NAME, (Watched(CLUSTER_ROLES, _aggregated),), _reconcile)
+ROLE_AGGREGATION = Controller(NAME, (Watched(CLUSTER_ROLES, _aggregated),), _reconcile, is_serial=True)
+"""Two roles that select each other swap their rules as long as both are synced from one cache. In Kubernetes, an event soon comes
+between their syncs."""

@@ -22,6 +22,17 @@ def test_the_last_aggregated_rule_is_removed_by_omission():
     assert not bench.send("GET", CLUSTER_ROLES.path("", "all")).get("rules")
 
 
+def test_two_roles_that_select_each_other_come_to_rest():
+    bench = Bench(ROLE_AGGREGATION)
+    for verb in ("get", "list"):
+        rule = {"apiGroups": [""], "resources": ["pods"], "verbs": [verb]}
+        role = {"metadata": {"name": verb, "labels": {"app": "web"}}, "rules": [rule]}
+        bench.send("POST", CLUSTER_ROLES.everywhere, role | {"aggregationRule": {"clusterRoleSelectors": [SELECTOR]}})
+    bench.settle()
+    first, second = (bench.send("GET", CLUSTER_ROLES.path("", name))["rules"] for name in ("get", "list"))
+    assert first == second
+
+
 def make_role(name, *verbs, **fields):
     return edit(make("ClusterRole", name, metadata=TEMPLATE["metadata"], rules=[{"verbs": [verb]} for verb in verbs]), **fields)
 
