@@ -26,15 +26,21 @@ def has_condition(value: Object, type_: str) -> bool:
 
 
 def with_conditions(value: Object, wanted: Iterable[Condition], now: str) -> Object:
-    """The object with new conditions in its status. The time of the last transition changes only with the status."""
-    conditions = {each["type"]: each for each in value["status"].get("conditions") or ()}
+    """The object with new conditions in its status. The time of the last transition changes only with the status.
+
+    Nothing prevents several conditions of one type. Only the first of them is changed (setConditionInList).
+    """
+    conditions = [*(value["status"].get("conditions") or ())]
     for each in wanted:
-        old = conditions.get(each.type, {})
+        index = next((index for index, old in enumerate(conditions) if old["type"] == each.type), len(conditions))
+        old = conditions[index] if index < len(conditions) else {}
         if all(old.get(name, "") == text for name, text in each._asdict().items()):
             continue
         since = old["lastTransitionTime"] if old.get("status") == each.status and "lastTransitionTime" in old else now
-        conditions[each.type] = {name: text for name, text in each._asdict().items() if text} | {"lastTransitionTime": since}
-    return value | {"status": value["status"] | {"conditions": [*conditions.values()]}}
+        conditions[index : index + 1] = [
+            {name: text for name, text in each._asdict().items() if text} | {"lastTransitionTime": since}
+        ]
+    return value | {"status": value["status"] | {"conditions": conditions}}
 
 
 def observe_generation(release: Release, pod: Mapping[str, Any]) -> Object:

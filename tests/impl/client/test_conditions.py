@@ -32,6 +32,11 @@ def test_the_time_of_a_transition_changes_only_with_the_status(old, reason, new)
     assert value["status"]["conditions"] == [OTHER, new]
 
 
+def test_only_the_first_condition_of_a_type_is_changed():
+    value = with_conditions({"status": {"conditions": [OTHER, OTHER]}}, [Condition("Other", "True")], "now")
+    assert value["status"]["conditions"] == [OTHER | NEW | {"status": "True"}, OTHER]
+
+
 @pytest.mark.parametrize(
     ("release", "generation", "field"),
     [(DEFAULT_RELEASE, 2, {"observedGeneration": 2}), (DEFAULT_RELEASE, None, {}), (Release.V1_32, 2, {})],
