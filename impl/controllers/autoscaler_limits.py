@@ -26,9 +26,8 @@ Timed = tuple[tuple[float, int], ...]
 
 
 class History(NamedTuple):
-    """When the metrics of the autoscaler with a uid have asked for which numbers, and when it has added or removed how many."""
+    """When the metrics of an autoscaler have asked for which numbers, and when it has added or removed how many."""
 
-    uid: str
     proposals: Timed = ()
     changes: Timed = ()
 

@@ -20,6 +20,7 @@ from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, pha
 USAGE = "kubeproof.io/usage"
 TOLERANCE = "0.1"
 AMOUNT_MAX = 2**63 - 1
+INT32_MIN = -(2**31)
 CPU_INITIALIZATION_S, READINESS_DELAY_S = 300, 30
 """--horizontal-pod-autoscaler-cpu-initialization-period and --horizontal-pod-autoscaler-initial-readiness-delay."""
 
@@ -106,12 +107,13 @@ def _of_utilization(workload: Workload, name: str, container: str | None, target
         raise NoMetric(f"the pods request no {name}")
 
     def percent(some: Mapping[str, int]) -> int:
-        return sum(some.values()) * 100 // sum(requests[each] for each in some)
+        exact = sum(some.values()) * 100 // sum(requests[each] for each in some)
+        return (exact - INT32_MIN) % 2**32 + INT32_MIN  # It is cut to 32 bits (GetResourceUtilizationRatio).
 
     replicas = _replicas(
         workload, usage, lambda some: percent(some) / target, lambda pod: requests[pod] * max(100, target) // 100
     )
-    return replicas, {"averageUtilization": min(percent(usage.known), 2**31 - 1), "averageValue": _text(_mean(usage.known), name)}
+    return replicas, {"averageUtilization": percent(usage.known), "averageValue": _text(_mean(usage.known), name)}
 
 
 class Usage(NamedTuple):
@@ -159,11 +161,16 @@ def _replicas(
     ratio = ratio_of(usage.known)
     assumed = dict.fromkeys([*usage.missing, *usage.unready], 0) if ratio > 1 else {each: busy(each) for each in usage.missing}
     if not assumed or ratio == 1:
-        return workload.replicas if workload.tolerates(ratio) else ceil(ratio * len(usage.known))
+        return workload.replicas if workload.tolerates(ratio) else _round_up(ratio * len(usage.known))
     careful = ratio_of(usage.known | assumed)
-    replicas = ceil(careful * (len(usage.known) + len(assumed)))
+    replicas = _round_up(careful * (len(usage.known) + len(assumed)))
     is_reversed = (careful > 1) != (ratio > 1) or (replicas > workload.replicas) != (ratio > 1)
     return workload.replicas if is_reversed or workload.tolerates(careful) else replicas
+
+
+def _round_up(replicas: float) -> int:
+    """On amd64, Go converts a float that is too large for an int32 to the lowest one. So a huge usage shrinks the workload."""
+    return ceil(replicas) if abs(ceil(replicas)) < -INT32_MIN else INT32_MIN
 
 
 def _request(pod: Object, name: str, container: str | None) -> int:

@@ -136,6 +136,40 @@ def test_what_is_wrong_is_reported(usage: str, spec: Any, event: str) -> None:
     assert event in seen
 
 
+def test_a_usage_whose_replicas_overflow_shrinks_the_workload() -> None:
+    metric = {"type": "Resource", "resource": {"name": "memory", "target": TEN | {"averageValue": "400m"}}}
+    assert sizes(scaled("memory=2Gi", metrics=[metric]), 2, 6 * MINUTE) == [2, 1]
+
+
+def test_an_autoscaler_that_is_replaced_between_two_syncs_inherits_the_history() -> None:
+    bench = scaled("cpu=200m")
+    spec = bench.get(HPA, "web")["spec"]
+    bench.patch(HPA, "web", {"metadata": {"annotations": {USAGE: "cpu=0"}}})
+    bench.settle(4 * MINUTE)
+    bench.delete(HPA, "web")
+    bench.create(HPA, "web", metadata={"annotations": {USAGE: "cpu=0"}}, spec=spec)
+    assert sizes(bench, 2, 2 * MINUTE) == [2, 1]
+
+
+@pytest.mark.parametrize("target", ["web", "twin"])
+def test_autoscalers_that_select_the_same_pods_are_rivals_from_their_first_syncs(target: str) -> None:
+    bench = scaled("cpu=200m")
+    bench.create("ReplicaSet", "twin", spec=bench.get("ReplicaSet", "web")["spec"])
+    bench.create(HPA, "rival", spec={"scaleTargetRef": TARGET | {"name": target}, "maxReplicas": 12})
+    bench.settle(15)
+    assert [conditions(value)["ScalingActive"] for value in bench.all(HPA)] == ["False AmbiguousSelector"] * 2
+    bench.delete(HPA, "rival")
+    bench.settle(15)
+    assert conditions(bench.get(HPA, "web"))["ScalingActive"] == "True ValidMetricFound"
+
+
+def test_an_autoscaler_that_has_never_looked_for_pods_is_no_rival() -> None:
+    bench = scaled("cpu=200m")
+    bench.create(HPA, "rival", spec={"scaleTargetRef": TARGET | {"apiVersion": "example.com/v1"}, "maxReplicas": 12})
+    bench.settle(15)
+    assert conditions(bench.get(HPA, "web"))["ScalingActive"] == "True ValidMetricFound"
+
+
 def test_a_custom_kind_is_scaled() -> None:
     bench, paths = Bench(autoscaler(DEFAULT)), {"specReplicasPath": ".spec.size", "statusReplicasPath": ".status.size"}
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}

@@ -65,8 +65,15 @@ def test_an_unready_pod_counts_if_it_is_old_and_has_been_ready(age_s, unready_s,
     assert proposal(Workload(WEB, [ready, other], 2, 2, NOW), CPU).status["resource"]["current"]["averageUtilization"] == percent
 
 
-def test_two_autoscalers_are_no_rivals_without_pods():
-    assert sync(CONTROLLER, WEB, SCALE, edit(WEB, metadata={"name": "rival"})).reasons[0] == "FailedGetResourceMetric"
+@pytest.mark.parametrize(("target", "replicas"), [("1m", -(2**31)), ("2m", 2**30)])
+def test_a_number_of_replicas_overflows(target, replicas):
+    metric = {"type": "Resource", "resource": {"name": "cpu", "target": {"type": "AverageValue", "averageValue": target}}}
+    assert proposal(Workload(WEB, make_users(f"{2**31}m"), 1, 1, NOW), metric).replicas == replicas
+
+
+def test_a_utilization_wraps_around():
+    found = proposal(Workload(WEB, make_users(f"{(2**32 + 100) * 10}m"), 1, 1, NOW), CPU)
+    assert (found.replicas, found.status["resource"]["current"]["averageUtilization"]) == (2, 100)
 
 
 @pytest.mark.parametrize(
@@ -117,7 +124,7 @@ def behave(select="Max"):
     ],
 )
 def test_the_limits_of_a_change_from_ten_replicas(spec, past, proposed, wanted, reason):
-    replicas, conditions = limited(spec, History("web", **past), 10, proposed, NOW)
+    replicas, conditions = limited(spec, History(**past), 10, proposed, NOW)
     assert replicas == wanted
     assert reason in [condition.reason for condition in conditions]
 
@@ -132,7 +139,6 @@ def test_the_limits_of_a_change_from_ten_replicas(spec, past, proposed, wanted, 
         ([edit(SCALE, spec={"replicas": 1})], {}, [2], "SuccessfulRescale"),
         ([edit(SCALE, spec={"replicas": 21})], {}, [20], "SuccessfulRescale"),
         ([edit(SCALE, status={"selector": "(("})], {}, [], "InvalidSelector"),
-        ([SCALE, edit(WEB, metadata={"name": "rival"})], {}, [], "AmbiguousSelector"),
     ],
 )
 def test_the_writes_of_a_scale(cached, fails, written, reason):
@@ -140,8 +146,12 @@ def test_the_writes_of_a_scale(cached, fails, written, reason):
     assert ([body["spec"]["replicas"] for body in done.select("PUT deployments")], done.reasons) == (written, [reason])
 
 
-def test_a_rescale_is_reported_and_remembered_without_the_history_of_a_predecessor():
-    done = sync(CONTROLLER, WEB, SCALE, *make_users("1, 1"), memory=History("former", ((NOW, 9),)), fails={"PUT horizontal": 409})
-    assert (done.memory, done.has_failed) == (History("web", ((NOW, 2), (NOW, 4)), ((NOW, 2),)), True)
+def test_a_rescale_is_remembered_for_policies():
+    assert sync(CONTROLLER, edit(WEB, spec=behave()), edit(SCALE, spec={"replicas": 1})).memory.changes == ((NOW, 1),)
+
+
+def test_a_rescale_is_reported_and_its_proposal_is_remembered():
+    done = sync(CONTROLLER, WEB, SCALE, *make_users("1, 1"), fails={"PUT horizontal": 409})
+    assert (done.memory, done.has_failed) == (History(((NOW, 2), (NOW, 4))), True)
     assert [done.status[name] for name in ("currentReplicas", "desiredReplicas", "lastScaleTime")] == [2, 4, ago(0)]
     assert [*done.conditions.values()] == ["SucceededRescale", "ValidMetricFound", "DesiredWithinRange"]

@@ -110,7 +110,9 @@ class Session:
             self._objects[uid] = _Stored(kind, value, known.step if known else len(self._placeholders.starts))
         self._forms.pop(uid, None)
         # The scheduler counts the nodes of all cases in its message, so it writes that anew when a neighbour adds one.
-        if is_gone or not (known and self.family.has_scheduler and differ_only_in_omitted(known.value, value)):
+        # An autoscaler lists its rivals in the order of a map, so any sync may write its message anew.
+        has_unsteady_message = self.family.has_scheduler or kind == "HorizontalPodAutoscaler"
+        if is_gone or not (known and has_unsteady_message and differ_only_in_omitted(known.value, value)):
             self._last_writes[kind] = round(now - self._start, 1)
 
     def note_event(self, event: Object) -> None:

@@ -6,7 +6,7 @@ checks its target, its bounds, its rates and its conditions.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import pairwise, product
 from zoneinfo import ZoneInfo
@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import AUTOSCALERS, CRON_JOBS, PODS, Object
-from kubeproof.impl.client.view import Key
+from kubeproof.impl.client.view import Key, View, by_namespace, key_of
 from kubeproof.impl.controllers import DEFAULT
 from kubeproof.impl.controllers.autoscaler import ACTIVE, autoscaler
 from kubeproof.impl.controllers.autoscaler_limits import History
@@ -72,9 +72,17 @@ def _start_autoscaler(attempt: Attempt) -> Steps:
             raise NoMetric
         return Proposal(present, "", status)
 
-    history = History(value["metadata"]["uid"], ((attempt.now, earlier),), tuple(_list_rescalings(attempt, value)))
+    history = History(((attempt.now, earlier),), tuple(_list_rescalings(attempt, value)))
     read_scale = partial(_read_scale, attempt.view, report)
-    yield from intercept(attempt.reconcile(autoscaler(DEFAULT, propose), history), read_scale)
+    yield from intercept(attempt.reconcile(autoscaler(DEFAULT, propose, partial(_find_rivals, report)), history), read_scale)
+
+
+def _find_rivals(report: Object | None, view: View, value: Object, _pods: Sequence[Object]) -> list[str]:
+    """No log has the selectors that the controller remembers. So any other autoscaler of the namespace may be a rival, or not."""
+    if condition(report, ACTIVE).get("reason") != "AmbiguousSelector":
+        return []
+    neighbours = view.select(AUTOSCALERS, by_namespace, key_of(value).namespace)
+    return [key_of(other).name for other in neighbours if key_of(other) != key_of(value)]
 
 
 def _read_scale(view: Cache, report: Object | None, request: object) -> object:
