@@ -29,10 +29,12 @@ def end_pod(
         change["phase"] = phase
         change |= observe_generation(release, pod)
     if reason:
-        target = {"type": "DisruptionTarget", "status": "True", "reason": reason, "message": message}
+        target: Object = {"type": "DisruptionTarget", "status": "True", "reason": reason, "message": message}
         old = condition(pod, "DisruptionTarget")
         if old is None or old["status"] != "True":
             target["lastTransitionTime"] = timestamp(now)
+        if old and old.get("lastProbeTime"):  # The new condition replaces the old one (UpdatePodCondition).
+            target["lastProbeTime"] = None
         change["conditions"] = [target | observe_generation(release, pod)]
     path = PODS.path(*key_of(pod))
     if change and not (yield from sent_unless_gone(patch(f"{path}/status", metadata["uid"], {"status": change}))):

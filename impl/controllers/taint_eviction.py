@@ -21,7 +21,8 @@ from kubeproof.impl.controllers.pods import condition
 from kubeproof.impl.release import Release
 
 REASON = "DeletionByTaintManager"
-MESSAGE = "The node has a taint NoExecute that the pod does not tolerate, or not for longer."
+MESSAGE = "Taint manager: deleting due to NoExecute taint"
+"""It is the text of the release, since a mark with any other one is written again."""
 ATTEMPTS = 5
 RETRY_S = 0.01
 
@@ -93,7 +94,7 @@ def _evict(bugs: Bugs, fixes: Fixes, release: Release, pod: Object, now: float) 
         return
     marked = condition(latest, "DisruptionTarget") or {}
     # UpdatePodCondition does not compare observedGeneration.
-    is_marked = marked.get("status") == "True" and marked.get("reason") == REASON
+    is_marked = [*map(marked.get, ("status", "reason", "message", "lastProbeTime"))] == ["True", REASON, MESSAGE, None]
     reason = "" if is_marked else REASON
     yield from end_pod(release, fixes, latest, now, reason, MESSAGE, is_forced=bugs.evicted_pods_forgotten)
 

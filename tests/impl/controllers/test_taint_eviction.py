@@ -9,7 +9,7 @@ import pytest
 from kubeproof.impl.client.manager import RESYNC_S
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.pods import is_deleted
-from kubeproof.impl.controllers.taint_eviction import Timer, taint_eviction, tolerance_s
+from kubeproof.impl.controllers.taint_eviction import MESSAGE, REASON, Timer, taint_eviction, tolerance_s
 from tests.impl.controllers.nodes import MERGE, NODES, PODS, Nodes
 from tests.impl.controllers.world import World
 from tests.impl.syncs import (
@@ -66,7 +66,8 @@ IMPATIENT = make_pod(spec={"tolerations": [{"operator": "Exists", "tolerationSec
         (IMPATIENT, {"memory": Timer(NOW + 9)}, [], 9),
         (make_pod(state="unbound"), {}, [], None),
         (make_pod(state="deleted"), {}, EVICTION, None),
-        (make_pod(status=holds("DisruptionTarget", reason="DeletionByTaintManager")), {}, EVICTION[1:], None),
+        (make_pod(status=holds("DisruptionTarget", reason=REASON, message=MESSAGE)), {}, EVICTION[1:], None),
+        (make_pod(status=holds("DisruptionTarget", reason=REASON)), {}, EVICTION, None),
         (make_pod(), {"stored": [TAINTED]}, [], None),
         (make_pod(), {"fails": {"PATCH": 404}}, EVICTION[:1], None),
     ],
@@ -81,6 +82,12 @@ def test_only_a_new_status_changes_the_time_of_a_mark(status):
     pod = make_pod(status=holds("DisruptionTarget", status, reason="TerminationByKubelet"))
     [patch] = sync(taint_eviction(AS_RELEASED), TAINTED, pod).select("PATCH")
     assert ("lastTransitionTime" in patch["status"]["conditions"][0]) == (status == "False")
+
+
+def test_a_mark_loses_the_time_of_a_probe():
+    pod = make_pod(status=holds("DisruptionTarget", reason=REASON, message=MESSAGE, lastProbeTime="2020-01-01T00:00:00Z"))
+    [patch] = sync(taint_eviction(AS_RELEASED), TAINTED, pod).select("PATCH")
+    assert patch["status"]["conditions"][0]["lastProbeTime"] is None
 
 
 @pytest.mark.parametrize(("timer", "writes"), [(None, []), (Timer(NOW), EVICTION)])
