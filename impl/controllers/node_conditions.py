@@ -8,6 +8,7 @@ from __future__ import annotations
 from kubeproof.impl.client.controller import Controller, Failed, Watched, Work
 from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.controllers.node_taints import NOT_READY, PREFIX, UNREACHABLE, has_taint, patch_labels, swap_taints
 
 EFFECT = "NoSchedule"
@@ -51,4 +52,5 @@ def add_old_labels(node: Object) -> Work:
         yield from patch_labels(node["metadata"]["name"], wanted)
 
 
-NODE_CONDITIONS = Controller("node-controller", (Watched(NODES),), reconcile)
+NODE_CONDITIONS = Controller("node-controller", (Watched(NODES),), reconcile, retries=Retries(attempts=0))
+"""After a failure, a node waits for its next change, such as the kubelet's next report (doNodeProcessingPassWorker)."""

@@ -12,7 +12,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Next, Step, Watched, Work, no_keys, sent_unless_gone
+from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, no_keys, sent_unless_gone
 from kubeproof.impl.client.requests import LEASES, NODES, PODS, Object, get, replace
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import View, by_node, key_of
@@ -29,6 +29,8 @@ REPORTED = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
 EVICTING = {"False": (NOT_READY, "NoExecute"), "Unknown": (UNREACHABLE, "NoExecute")}
 """The taints by the status of Ready."""
 TAINT_PERIOD_S = 0.1
+ATTEMPTS = 5
+"""How often a pass tries to update the health of a node (NodeHealthUpdateRetry)."""
 
 
 class Sign(NamedTuple):
@@ -66,21 +68,22 @@ class Pass:
         return Next(memory, min([due - self._now, *waits]))
 
     def look(self) -> Work:
-        """Update the health of each node, then the rate at which each zone gets taints."""
+        """Update the health of each node, then the rate at which each zone gets taints. A failure affects only its own node."""
         known, self._signs = self._signs, {}
         are_ready: defaultdict[str, list[bool]] = defaultdict(list)
         for node in self._nodes:
             name, zone = node["metadata"]["name"], zone_of(node)
             self._zones.setdefault(zone, Zone(NEW, self._options.node_eviction_rate))
-            if name not in known:
-                yield from self._clear(node)
-            ready = yield from self._health(node, known.get(name))
+            is_forgotten = self._zones[zone].state == NEW if name in known else not (yield from _try(self._clear(node)))
+            ready = yield from self._update_health(node, known.get(name))
+            if ready is None:
+                continue
             if EXCLUDED not in (node["metadata"].get("labels") or {}):
                 are_ready[zone].append(ready == "True")
             if ready == "True":
-                yield from self._clear(node)
+                yield from _try(self._clear(node))
             elif ready in EVICTING:
-                yield from self._mark(node, ready, is_forgotten=name in known and self._zones[zone].state == NEW)
+                yield from _try(self._mark(node, ready, is_forgotten=is_forgotten))
         # Each pass forgets a zone in which no node counts, but its queue lasts until the next one (handleDisruption).
         queues = {name: Zone(NEW, zone.rate, waiting=zone.waiting) for name, zone in self._zones.items() if name not in are_ready}
         yield from self._adapt(are_ready)
@@ -95,7 +98,8 @@ class Pass:
                 found = condition(node, "Ready") if node else None
                 if node and found and found["status"] in EVICTING:
                     zone = zone._replace(free_at=self._now + 1 / zone.rate)
-                    yield from self._swap(node, found["status"])
+                    if not (yield from _try(self._swap(node, found["status"]))):
+                        zone = zone.add(node["metadata"]["name"])  # It has lost its turn (RateLimitedTimedQueue.Try).
                 self._zones[name] = zone
 
     def mark_new_pods(self) -> Work:
@@ -112,6 +116,22 @@ class Pass:
             new = [pod for uid, pod in pods.items() if sign.pods is not None and uid not in sign.pods]
             if (yield from _mark_all(new, self._now)):
                 self._signs[name] = sign._replace(pods=tuple(sorted(pods)))
+
+    def _update_health(self, node: Object, last: Sign | None) -> Generator[Request, Response, str | None]:
+        """Return the result of `_health`, or None if it fails. Each further attempt reads the node anew (monitorNodeHealth)."""
+        name = node["metadata"]["name"]
+        for _ in range(ATTEMPTS):
+            try:
+                return (yield from self._health(node, last))
+            except Failed:
+                last = self._signs.get(name, last)
+            response = yield get(NODES.path("", name))
+            if response.code >= 400:
+                break
+            node = response.body
+        if last:
+            self._signs[name] = last
+        return None
 
     def _health(self, node: Object, last: Sign | None) -> Generator[Request, Response, str]:
         """The status of the condition Ready, which becomes Unknown if the node is silent; "" if it never had any."""
@@ -130,6 +150,8 @@ class Pass:
             return before
         if before != "Unknown":
             yield from sent_unless_gone(replace(f"{NODES.path('', name)}/status", _silenced(node, self._now)))
+        if found is None:  # The heartbeat that the controller itself has written is no sign of life.
+            self._signs[name] = sign = sign._replace(heartbeat=node["metadata"]["creationTimestamp"])
         if before == "True" or (last and last.has_unmarked_pods) or not self._bugs.pods_marked_once:
             has_marked = yield from mark_pods(self._view, name, self._now)
             self._signs[name] = sign._replace(has_unmarked_pods=not has_marked)
@@ -198,7 +220,8 @@ def node_lifecycle(options: Options, bugs: Bugs) -> Controller:
 
 
 def _find_keys_of_pod(view: View, change: Change) -> tuple[str, ...]:
-    if change.old or not change.new or not _needs_mark(change.new):
+    """A pod is looked at once, when it arrives on a node. It is not marked if it becomes ready later (podUpdated)."""
+    if not change.new or (change.old and change.old["spec"].get("nodeName") == change.new["spec"].get("nodeName")):
         return ()
     node = view.get(NODES, ("", change.new["spec"].get("nodeName", "")))
     return ("nodes",) if node and _is_unready(node) else ()
@@ -218,6 +241,15 @@ def _reconcile(options: Options, bugs: Bugs, view: View, memory: Memory | None, 
         return pass_.end(now + options.node_monitor_period)
     yield from pass_.taint()
     return pass_.end(memory.due)
+
+
+def _try(work: Work) -> Generator[Request, Response, bool]:
+    """Do some work, and return whether it has succeeded."""
+    try:
+        yield from work
+    except Failed:
+        return False
+    return True
 
 
 def _renewal(lease: Object | None) -> str:

@@ -7,6 +7,7 @@ import pytest
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
 from tests.impl.controllers.nodes import MERGE, NODES, READY, Nodes
+from tests.impl.controllers.world import World
 from tests.impl.syncs import (
     make_node,
     sync,
@@ -37,6 +38,18 @@ def test_only_a_conflict_is_retried_immediately_and_labels_are_written_anyway(co
     *taints, labels = done.select("PATCH")
     assert [body["spec"]["taints"][0]["key"] for body in taints] == ["node.kubernetes.io/unschedulable"] * attempts
     assert (labels, done.has_failed) == ({"metadata": {"labels": {"beta.kubernetes.io/os": "linux"}}}, has_failed)
+
+
+def test_a_failed_taint_waits_for_the_next_change_of_its_node():
+    world = World(NODE_CONDITIONS)
+    world.create("a", NODES, status={"conditions": [{"type": "Ready", "status": "False"}]})
+    world.settle()
+    world.patch(f"{NODES}/a", {"spec": {"taints": None}})
+    world.fail("PATCH", 1)
+    world.pass_time(600)
+    assert not world.get(f"{NODES}/a")["spec"].get("taints")
+    world.do("PATCH", f"{NODES}/a", {"metadata": {"labels": {"a": "b"}}}, **MERGE)
+    assert world.get(f"{NODES}/a")["spec"]["taints"]
 
 
 @pytest.mark.parametrize("stored", [[], [make_node()]])

@@ -150,4 +150,45 @@ def test_a_pod_that_appears_on_an_unready_node_is_marked(ready, code, marked, kn
     done = monitor(node, make_pod("a"), new, sign=FRESH._replace(pods=("a",)), fails={"PUT": code})
     assert (done.list_names("PUT pods/"), dict(done.memory.signs)["node"].pods) == (marked, known)
     assert bool(list_keys(CONTROLLER, None, new, node)) == bool(marked)
-    assert list_keys(CONTROLLER, new, new, node) == list_keys(CONTROLLER, None, make_pod(state="unready"), node) == []
+    assert list_keys(CONTROLLER, new, new, node) == []
+
+
+@pytest.mark.parametrize("old", [None, make_pod(state="unbound")])
+def test_a_pod_that_arrives_unready_is_not_marked_when_it_becomes_ready(old):
+    node, pod = make_node(ready="False"), make_pod(state="unready")
+    assert list_keys(CONTROLLER, old, pod, node) == ["nodes"]
+    sign = dict(monitor(node, pod, sign=FRESH._replace(pods=()), due_s=1).memory.signs)["node"]
+    assert monitor(node, make_pod(), sign=sign).writes == []
+
+
+EXPIRED = Sign("", "", NOW - 100)
+
+
+@pytest.mark.parametrize(("codes", "attempts", "waiting"), [([409], 2, ("node", "sick")), ([403] * 5, 5, ("sick",))])
+def test_a_failed_status_is_retried_and_holds_up_no_other_node(codes, attempts, waiting):
+    done = monitor(make_node(), make_node("sick", "False"), sign=EXPIRED, fails={"PUT": codes})
+    assert (done.writes, done.memory.zones[0][1].waiting) == (["PUT nodes/node/status"] * attempts, waiting)
+    assert dict(done.memory.signs)["node"].time == EXPIRED.time
+
+
+def test_a_new_attempt_notices_a_heartbeat_that_the_cache_lacks():
+    alive = make_node(status={"conditions": [{"type": "Ready", "status": "True", "lastHeartbeatTime": ago(1)}]})
+    done = monitor(make_node(), sign=EXPIRED, stored=[alive], fails={"PUT": [409]})
+    assert (len(done.writes), dict(done.memory.signs)["node"].time) == (1, NOW)
+
+
+def test_the_heartbeat_that_the_controller_writes_is_no_sign_of_life():
+    sign = dict(monitor(register(100), sign=None).memory.signs)["node"]
+    assert (sign.heartbeat, sign.time) == (ago(100), NOW - 100)
+
+
+@pytest.mark.parametrize(("ready", "sign", "waiting"), [("True", FRESH, ("sick",)), ("False", None, ("node", "sick"))])
+def test_a_taint_that_cannot_be_removed_holds_up_no_other_node(ready, sign, waiting):
+    done = monitor(make_node(ready=ready, spec=taint("not-ready")), make_node("sick", "False"), sign=sign, fails={"PATCH": 403})
+    assert done.memory.zones[0][1].waiting == waiting
+
+
+def test_a_node_whose_taint_fails_loses_its_turn():
+    zone = Zone(NORMAL, 0.1, NOW, ("node", "next"))
+    done = monitor(make_node(ready="False"), make_node("next", "False"), zone=zone, due_s=30, fails={"PATCH": 403})
+    assert (done.memory.zones[0][1].waiting, done.after_s) == (("next", "node"), 10)
