@@ -72,7 +72,7 @@ def proposal(workload: Workload, metric: Object) -> Proposal:
         replicas, current = _of_total(workload, name, target)
         shown = f"{source['describedObject']['kind'] if type_ == 'Object' else 'external'} metric {name}"
     elif type_ == "Pods" or "averageValue" in target:
-        replicas, current = _of_average(workload, name, _milli(target["averageValue"]))
+        replicas, current = _of_average(workload, name, source.get("container"), _milli(target["averageValue"]))
         shown = f"pods metric {name}" if type_ == "Pods" else f"{name} resource"
     else:
         replicas, current = _of_utilization(workload, name, source.get("container"), target["averageUtilization"])
@@ -94,14 +94,14 @@ def _of_total(workload: Workload, name: str, target: Object) -> tuple[int, Objec
     return present if workload.tolerates(needed / present) else ceil(needed), {"averageValue": _text(ceil(total / present))}
 
 
-def _of_average(workload: Workload, name: str, target: int) -> tuple[int, Object]:
-    usage = _usage(workload, name)
+def _of_average(workload: Workload, name: str, container: str | None, target: int) -> tuple[int, Object]:
+    usage = _usage(workload, name, container)
     replicas = _replicas(workload, usage, lambda some: _mean(some) / target, lambda _pod: target)
     return replicas, {"averageValue": _text(_mean(usage.known), name)}
 
 
 def _of_utilization(workload: Workload, name: str, container: str | None, target: int) -> tuple[int, Object]:
-    usage = _usage(workload, name)
+    usage = _usage(workload, name, container)
     requests = {each["metadata"]["name"]: _request(each, name, container) for each in workload.pods}
     if not any(requests[each] for each in usage.known):
         raise NoMetric(f"the pods request no {name}")
@@ -124,15 +124,18 @@ class Usage(NamedTuple):
     unready: list[str]
 
 
-def _usage(workload: Workload, name: str) -> Usage:
+def _usage(workload: Workload, name: str, container: str | None) -> Usage:
     total, ready = read_usage(workload.autoscaler, name), workload.ready
     shares = {} if total is None else {each["metadata"]["name"]: total // len(ready) for each in ready}
     usage = Usage({}, [], [])
     for pod in workload.pods:
-        if is_deleted(pod) or phase(pod) == "Failed":
-            continue
         own, pod_name = read_usage(pod, name), pod["metadata"]["name"]
         amount = shares.get(pod_name) if own is None else own
+        # The metrics are fetched before any pod is ignored (getContainerMetrics).
+        if amount is not None and not _select_containers(pod, container):
+            raise NoMetric(f"container {container} not found in Pod {pod_name}")
+        if is_deleted(pod) or phase(pod) == "Failed":
+            continue
         if phase(pod) == "Pending" or (amount is not None and name == "cpu" and _is_starting(pod, workload.now)):
             usage.unready.append(pod_name)
         elif amount is None:
@@ -174,18 +177,21 @@ def _round_up(replicas: float) -> int:
 
 
 def _request(pod: Object, name: str, container: str | None) -> int:
-    """What a pod requests, with its sidecars, or what one of its containers does."""
+    """What a pod requests, with its sidecars, or what one of its containers does. If it lacks that one, it requests 0."""
     spec, pod_name = pod["spec"], pod["metadata"]["name"]
     if not container and (amount := _requests(spec).get(name)):
         return _milli(amount)
-    sidecars = [each for each in spec.get("initContainers") or () if each.get("restartPolicy") == "Always"]
-    counted = [each for each in [*spec["containers"], *sidecars] if container in (None, each["name"])]
-    if not counted:
-        raise NoMetric(f"container {container} not found in Pod {pod_name}")
+    counted = _select_containers(pod, container)
     for each in counted:
         if name not in _requests(each):
             raise NoMetric(f"missing request for {name} in container {each['name']} of Pod {pod_name}")
     return sum(_milli(_requests(each)[name]) for each in counted)
+
+
+def _select_containers(pod: Object, name: str | None) -> list[Object]:
+    """The containers and sidecars of a pod, or those with a name."""
+    sidecars = [each for each in pod["spec"].get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    return [each for each in [*pod["spec"]["containers"], *sidecars] if name in (None, each["name"])]
 
 
 def _requests(part: Object) -> Mapping[str, str]:

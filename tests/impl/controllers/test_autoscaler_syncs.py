@@ -102,6 +102,16 @@ def test_a_utilization_needs_a_request(metric, problem):
         proposal(Workload(WEB, make_users("1", resources={"requests": {"cpu": "0"}}), 1, 1, NOW), metric)
 
 
+@pytest.mark.parametrize(("target", "replicas"), [(UTILIZATION["target"], 12), ({"averageValue": "500m"}, 8)])
+def test_a_pod_without_the_container_fails_its_metric_only_if_it_is_measured(target, replicas):
+    metric = {"type": "ContainerResource", "containerResource": {"name": "cpu", "container": "main", "target": target}}
+    usual = make_users("2, 2")
+    _, _, pending, failed = make_users("-, -, - pending, 1 failed", containers=[{"name": "other"}])
+    assert proposal(Workload(WEB, [*usual, pending], 2, 2, NOW), metric).replicas == replicas
+    with pytest.raises(NoMetric, match="container main not found"):
+        proposal(Workload(WEB, [*usual, failed], 2, 2, NOW), metric)
+
+
 def behave(select="Max"):
     policies = [{"type": "Pods", "value": 2, "periodSeconds": 60}, {"type": "Percent", "value": 45, "periodSeconds": 60}]
     rules = {"selectPolicy": select, "policies": policies, "stabilizationWindowSeconds": 60}
