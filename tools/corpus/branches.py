@@ -118,8 +118,10 @@ class _Rewriter(ast.NodeTransformer):
         self._probes: set[ast.expr] = set()
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        # A cache would hide the branches of a function, and keep the results of reversed ones.
-        node.decorator_list = [each for each in node.decorator_list if ast.unparse(each).partition("(")[0] not in CACHES]
+        # A cache would hide the branches of a function, and keep the results of reversed ones. That of a nested function stays,
+        # since the scheduler's `per_node` needs it to return the same object for equal arguments.
+        if node.col_offset == 0:
+            node.decorator_list = [each for each in node.decorator_list if ast.unparse(each).partition("(")[0] not in CACHES]
         return self.generic_visit(node)
 
     def visit_Assert(self, node: ast.Assert) -> ast.AST:
