@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 from itertools import product
+from random import Random
 
 import msgspec
 import pytest
@@ -16,7 +17,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare
-from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, HINTS
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.client.controller import Watched
@@ -32,7 +33,9 @@ from tools.corpus.generation import generate
 from tools.corpus.goals import REFUSAL, TIMER
 from tools.corpus.isolation import is_apart
 from tools.corpus.loop import Loop
-from tools.corpus.material import MATERIALS, RELEASE
+from tools.corpus.material import MATERIALS, RELEASE, get_key
+from tools.corpus.patches import make_creation
+from tools.corpus.placing import Placing
 from tools.corpus.reads import Reads
 from tools.corpus.recording import read_version, record_twice, spins_as_released
 from tools.corpus.selection import reduce_trial
@@ -191,6 +194,8 @@ SPREAD = {"topologyKey": "topology.kubernetes.io/zone", "nodeAffinityPolicy": "I
         ("volumes", "PersistentVolume", {"spec": {"storageClassName": None}}),
         ("volumes", "PersistentVolumeClaim", {"spec": {"storageClassName": ""}}),
         ("volumes", "StorageClass", {"metadata": {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}),
+        ("endpoints", "Service", {"metadata": {"annotations": {"service.kubernetes.io/topology-mode": "Auto"}}}),
+        ("endpoints", "Pod", {"spec": {"nodeName": "east-1"}}),
         ("roles", "ClusterRole", {"metadata": {"name": "view"}}),
         ("roles", "ClusterRole", {"aggregationRule": {"clusterRoleSelectors": [{}]}}),
     ],
@@ -199,6 +204,28 @@ def test_an_object_that_reaches_other_cases_is_not_apart(family, kind, patch):
     value = find_first(family, kind)
     assert is_apart(FAMILIES[family], value)
     assert not is_apart(FAMILIES[family], merge_patched(value, patch))
+
+
+def test_hints_follow_the_zones_of_the_shared_nodes():
+    (observation,) = play(make_case(HINTS, [*map(Create, MATERIALS[HINTS].starts[0])]), RELEASE)
+    endpoints = observation.changes["EndpointSlice/web-~1"]["endpoints"]
+    assert [endpoint["hints"] for endpoint in endpoints] == [{"forZones": [{"name": zone}]} for zone in ("east", "west")]
+
+
+def test_the_copy_of_a_revision_has_the_same_data():
+    (observation,) = play(make_case("daemonset", [*map(Create, MATERIALS["daemonset"].starts[1])]), RELEASE)
+    (revision,) = (value for value in observation.changes.values() if value["kind"] == "ControllerRevision")
+    assert make_creation(revision).object["data"] == revision["data"]
+
+
+def test_a_crowd_leaves_no_node_for_a_pod_with_a_host_port():
+    node, other, pod = MATERIALS["scheduler"].starts[0]
+    container = pod["spec"]["containers"][0] | {"ports": [{"containerPort": 80, "hostPort": 80}]}
+    first = [*map(Create, (node, other, merge_patched(pod, {"spec": {"containers": [container]}})))]
+    (observation,) = play(make_case("scheduler", first), RELEASE)
+    crowd = Placing(Random(1), observation.changes).crowd("Pod/c")
+    _, observation = play(make_case("scheduler", first, crowd), RELEASE)
+    assert "nodeName" not in observation.changes[get_key(crowd[-1].object)]["spec"]
 
 
 def test_a_patch_that_reaches_other_cases_is_omitted():

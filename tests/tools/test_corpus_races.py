@@ -127,3 +127,12 @@ def test_a_starting_collector_may_observe_an_owner_before_its_dependent(blocks, 
     other = create("c", ownerReferences=[owner | {"blockOwnerDeletion": blocks}])
     deletion = Delete("ConfigMap", "a", {"propagationPolicy": "Foreground"})
     assert list_steady("collector", [create("a"), held, other, deletion]) == [is_kept]
+
+
+def test_another_case_makes_the_scheduler_count_volumes_again():
+    """The deletion of a CSINode wakes no pod that its limit has rejected, but the creation of any other does."""
+    node, csi_node, volume, claim, pod = start("scheduler-volumes", 3)
+    full = csi_node.object["spec"]["drivers"][0] | {"allocatable": {"count": 0}}
+    first = [node, make("scheduler-volumes", "CSINode", spec={"drivers": [full]}), volume, claim, pod]
+    assert list_steady("scheduler-volumes", first, [Delete("Pod", "c")]) == [True, True]
+    assert list_steady("scheduler-volumes", first, [Delete("CSINode", "zzns-n1")]) == [True, False]

@@ -10,9 +10,11 @@ from collections.abc import Callable, Mapping
 from random import Random
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Bind, Create, Delete, Object, Patch
-from kubeproof.conformance.systems.kubernetes.corpus.families import Family
+from kubeproof.conformance.systems.kubernetes.corpus.families import HINTS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN, encode
 from kubeproof.impl.controllers.autoscaler_metrics import USAGE
+from kubeproof.impl.controllers.volumes import SELECTED_NODE
+from tools.corpus.isolation import SHARED_NODE_NAMES
 from tools.corpus.material import ALPHABETS
 from tools.corpus.patches import make_patches
 from tools.corpus.values import NOW, TIMES
@@ -41,11 +43,11 @@ class Absent:
             case "Node":
                 return {self.report: 3, self.report_all: 2, self.taint: 4}
             case "ReplicaSet" if "replicaset-controller" not in components:
-                return {self.count_some: 6, self.count_all: 12 if "deployment-controller" in components else 2}
+                return {self.count_some: 6, self.count_all: 12 if "deployment-controller" in components else 2, self.fail: 2}
             case "Job" if "job-controller" not in components:
                 return {self.finish: 12}
             case "PersistentVolumeClaim" if "PersistentVolume" in self._family.kinds:
-                return {self.provision: 3}
+                return {self.provision: 5, self.decline: 1}
         return {}
 
     # ---- the kubelet
@@ -117,6 +119,12 @@ class Absent:
         wanted = {key: value["spec"].get("replicas", 1) for key, value in self._select("ReplicaSet").items()}
         return [action for key, replicas in wanted.items() for action in self._count(key, replicas, replicas, replicas)]
 
+    def fail(self, key: str) -> list[Action]:
+        """Report that a ReplicaSet cannot create its pods, or that it cannot delete them."""
+        reason = self._random.choice(("FailedCreate", "FailedDelete"))
+        failure = {"type": "ReplicaFailure", "status": "True", "reason": reason, "lastTransitionTime": NOW}
+        return self._write_status(key, {"conditions": [failure]})
+
     def finish(self, key: str) -> list[Action]:
         """Let a Job complete, fail, or begin to fail."""
         types = self._random.choice([("SuccessCriteriaMet", "Complete"), ("FailureTarget", "Failed")] * 2 + [("FailureTarget",)])
@@ -139,8 +147,14 @@ class Absent:
             "csi": {"driver": "example.com", "volumeHandle": name},
             "persistentVolumeReclaimPolicy": self._random.choice(("Delete", "Retain")),
         }
+        if self._family.has_scheduler and self._random.random() < 0.5:
+            spec["nodeAffinity"] = self._random.choice(ALPHABETS.examples["PersistentVolumeSpec.nodeAffinity"])
         metadata = {"name": name, "annotations": {"pv.kubernetes.io/provisioned-by": "example.com"}}
         return [Create({"kind": "PersistentVolume", "metadata": metadata, "spec": spec})]
+
+    def decline(self, key: str) -> list[Action]:
+        """Take the selected node from a claim, as a provisioner does that cannot create a volume there."""
+        return [Patch("PersistentVolumeClaim", key.partition("/")[2], {"metadata": {"annotations": {SELECTED_NODE: None}}})]
 
     def _report_pod(self, key: str, phase: str, state: Object | None = None, *, is_ready: bool = False) -> list[Action]:
         pod = self._objects[key]
@@ -152,13 +166,17 @@ class Absent:
         if "Service" in self._family.kinds and "podIP" not in old:
             status["podIP"] = f"10.1.1.{self._random.randint(1, 9)}"
         if state:
-            container = {"name": pod["spec"]["containers"][0]["name"], "restartCount": self._random.choice((0, 0, 1, 7))}
-            status["containerStatuses"] = [container | {"state": state}]
+            for field, containers in (("containerStatuses", "containers"), ("initContainerStatuses", "initContainers")):
+                if containers in pod["spec"]:
+                    status[field] = [self._report_container(container, state) for container in pod["spec"][containers]]
         if is_bound:
             return self._write_status(key, status)
         required = re.search(rf"{OWN}-n\d", encode(pod["spec"].get("affinity")))  # A DaemonSet's pod names its node there.
-        node = required[0] if required else self._random.choice(NODES)
+        node = required[0] if required else self._random.choice(SHARED_NODE_NAMES if self._family.name == HINTS else NODES)
         return [Bind("Pod", key.partition("/")[2], node), *self._write_status(key, status)]
+
+    def _report_container(self, container: Object, state: Object) -> Object:
+        return {"name": container["name"], "restartCount": self._random.choice((0, 0, 1, 7)), "state": state}
 
     def _report_node(self, key: str, type_: str, status: str) -> list[Action]:
         condition = {"type": type_, "status": status, "lastHeartbeatTime": NOW}

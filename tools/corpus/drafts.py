@@ -41,6 +41,7 @@ class Drafts:
             lambda: self._edit_creations(parent[: focus + 2]): 6,
             lambda: self._add_move(parent[: focus + 2], random.randint(0, focus)): 3,
             lambda: self._add_refusal(parent[: focus + 1], focus): 2,
+            lambda: self._postpone(parent[: focus + 1]): 2,
             lambda: self._restart(parent[: focus + 1]): 1,
             lambda: self._copy([*parent[: focus + 1], *other[random.randint(1, len(other)) :]]): 1,
         }
@@ -81,6 +82,13 @@ class Drafts:
         draft = self._copy(steps)
         if self._writes:
             draft[step].insert(0, [self._moves.refuse(self._writes)])
+        return draft
+
+    def _postpone(self, steps: Steps) -> Draft:
+        """Do one of the first actions last. The components then lack an object for a while, and must notice its arrival."""
+        draft = self._copy(steps)
+        if draft[0]:
+            draft.append([draft[0].pop(self._random.randrange(len(draft[0])))])
         return draft
 
     def _restart(self, steps: Steps) -> Draft:

@@ -14,6 +14,7 @@ parts:
   - &containers [{name: app, image: "app:1"}]
   - &one-cpu [{name: app, image: "app:1", resources: {requests: {cpu: "1"}}}]
   - &two-cpus [{name: app, image: "app:1", resources: {requests: {cpu: "2"}}}]
+  - &sidecar [{name: side, image: "app:1", restartPolicy: Always}]
   - &template {metadata: {labels: *web}, spec: {containers: *containers}}
   - &job-template {spec: {containers: *containers, restartPolicy: Never}}
   - &workload {selector: *selector, template: *template}
@@ -76,6 +77,12 @@ families:
       - [{kind: Job, metadata: {name: web}, spec: {<<: *job, completionMode: Indexed}}]
       - [{kind: Job, metadata: {name: web}, spec: {<<: *job, completionMode: Indexed, backoffLimitPerIndex: 1}}]
       - [{kind: Job, metadata: {name: web}, spec: {template: *job-template, ttlSecondsAfterFinished: 22}}]
+      - - kind: Job
+          metadata: {name: web}
+          spec:
+            <<: *job
+            podFailurePolicy: {rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]}
+            template: {spec: {containers: *containers, initContainers: *sidecar, restartPolicy: Never}}
     later: [*pod]
 
   cronjob:
@@ -98,6 +105,12 @@ families:
           metadata: {name: web}
           spec: &with-claims {<<: *workload, replicas: 2, volumeClaimTemplates: [{metadata: {name: data}, spec: *claim-spec}]}
       - [{kind: StatefulSet, metadata: {name: web}, spec: {<<: *with-claims, podManagementPolicy: Parallel}}]
+      - - kind: StatefulSet
+          metadata: {name: web}
+          spec:
+            <<: *with-claims
+            persistentVolumeClaimRetentionPolicy: {whenDeleted: Delete, whenScaled: Delete}
+            volumeClaimTemplates: [{metadata: {name: data, labels: {app: db}, annotations: {note: x}}, spec: *claim-spec}]
     later:
       - {<<: *pod, metadata: {name: web-1, labels: *web}}
       - {<<: *claim, metadata: {name: data-web-1}}
@@ -111,8 +124,11 @@ families:
         - &daemon-set
           kind: DaemonSet
           metadata: {name: web}
-          spec: {selector: *selector, template: {<<: *template, spec: {containers: *containers, nodeSelector: *own}}}
+          spec: &daemon-spec {selector: *selector, template: {<<: *template, spec: {containers: *containers, nodeSelector: *own}}}
       - [*node-1, *daemon-set]  # With more nodes, the order of a map decides where an update begins, and a case ends there.
+      - - *node-1
+        - <<: *daemon-set
+          spec: {<<: *daemon-spec, updateStrategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}}
     later: [*node-3, *running-a]
 
   replicaset:
@@ -122,6 +138,7 @@ families:
       - [*replica-set]
       - [*running-a, *running-b, *replica-set]
       - [{kind: ReplicationController, metadata: {name: web}, spec: {replicas: 2, template: *template}}]
+      - [{<<: *replica-set, spec: {<<: *workload, replicas: 2, template: {<<: *template, spec: {containers: *containers, initContainers: *sidecar}}}}]
     later: [*pod]
 
   deployment:
@@ -136,12 +153,26 @@ families:
 
   endpoints:
     cases: 130
-    files: [controllers/endpoint*, controllers/services, controllers/slice*, controllers/subsets, controllers/topology_hints]
+    files: [controllers/endpoint*, controllers/services, controllers/slice*, controllers/subsets]
     starts:
       - [*node-1, *running-a, *service]
       - [*node-1, *node-2, *running-a, *running-b, *service]
       - - {<<: *service, spec: {ports: [{name: http, port: 80}]}}
         - {kind: Endpoints, metadata: {name: web}, subsets: [{addresses: [{ip: 10.1.0.9}], ports: [{name: http, port: 80}]}]}
+
+  endpoints-hints:
+    cases: 20
+    files: [controllers/topology_hints, controllers/endpoint_slice]
+    starts:
+      - - {<<: *running-a, spec: {containers: *containers, nodeName: east-1}}
+        - &in-west {<<: *running-b, spec: {containers: *containers, nodeName: west-1}}
+        - &aware {<<: *service, metadata: {name: web, annotations: {service.kubernetes.io/topology-mode: Auto}}}
+      - [*in-west, *aware]
+    later:
+      - *pod
+      - {<<: *in-west, metadata: {name: d, labels: *web}, spec: {containers: *containers, nodeName: east-1}}
+      - {<<: *in-west, metadata: {name: e, labels: *web}, spec: {containers: *containers, nodeName: west-2}}
+      - {<<: *in-west, metadata: {name: f, labels: *web}, spec: {containers: *containers, nodeName: unready}}
 
   disruption:
     cases: 60
@@ -327,19 +358,47 @@ families:
         - {<<: *running-a, spec: {containers: [{name: app, image: "app:1", resources: {requests: {cpu: "3"}}}], nodeName: zzns-n1}}
         - {<<: *running-b, spec: {containers: *two-cpus, nodeName: zzns-n2}}
         - {<<: *pod, spec: {<<: *wants, priorityClassName: high}}
+      # In each of the following, another filter rejects the pod.
+      - [{<<: *node-1, spec: {unschedulable: true}}, *pending]
+      - [{<<: *node-1, spec: {taints: [{key: a, value: x, effect: NoSchedule}]}}, *pending]
+      - [*node-2, {<<: *pod, spec: {<<: *wants, nodeSelector: {<<: *own, disk: ssd}}}]
+      - - *node-1
+        - {<<: *running-a, spec: {containers: &on-port [{name: app, image: "app:1", ports: [{containerPort: 80, hostPort: 80}]}], nodeName: zzns-n1}}
+        - {<<: *pod, spec: {<<: *wants, containers: *on-port}}
+      - - *node-1
+        - *running-a
+        - <<: *pod
+          spec:
+            <<: *wants
+            affinity: &repelling
+              podAntiAffinity:
+                requiredDuringSchedulingIgnoredDuringExecution: &by-zone [{labelSelector: *selector, topologyKey: topology.kubernetes.io/zone}]
+      - [*node-1, {<<: *running-a, spec: {containers: *one-cpu, nodeName: zzns-n1, affinity: *repelling}}, *pending]
+      - - *node-1
+        - {<<: *pending, metadata: {name: c}, spec: {<<: *wants, affinity: {podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: *by-zone}}}}
+      - - *node-1
+        - {<<: *node-2, spec: {taints: [{key: a, effect: NoSchedule}]}}
+        - *running-a
+        - <<: *pod
+          spec:
+            <<: *wants
+            topologySpreadConstraints:
+              - {labelSelector: *selector, topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: DoNotSchedule}
     later:
       - {<<: *pending, metadata: {name: d, labels: {app: db}}}
       - *budget
       - *service
 
   scheduler-volumes:
-    cases: 85
+    cases: 150
     files:
       - scheduler/plugins/volume_*
       - scheduler/plugins/node_volume_limits
       - scheduler/plugins/claims
       - scheduler/plugins/csi_migration
       - scheduler/binding
+      - scheduler/reservations
+      - scheduler/scheduler
     starts:
       - [*node-1, *node-2, *class, *volume, *claim, &mounting {<<: *pod, spec: {<<: *wants, volumes: *uses-claim}}]
       - [*node-1, *node-2, &waiting {<<: *class, volumeBindingMode: WaitForFirstConsumer}, *volume, *claim, *mounting]
@@ -349,6 +408,57 @@ families:
         - *volume
         - *claim
         - *mounting
+      # In each of the following, another filter rejects the pod. Their claims are bound already, or they wait for the pod.
+      - - *node-1
+        - &settled-claim
+          <<: *claim
+          metadata: {name: data, annotations: {pv.kubernetes.io/bind-completed: "yes"}}
+          spec: &settled-spec {<<: *claim-spec, volumeName: zzns-v1}
+        - {<<: *volume, metadata: {name: zzns-v1, labels: {topology.kubernetes.io/zone: zzns-b}}}
+        - *mounting
+      - - *node-1
+        - &migrated
+          kind: CSINode
+          metadata: {name: zzns-n1, annotations: {storage.alpha.kubernetes.io/migrated-plugins: kubernetes.io/gce-pd}}
+          spec: {drivers: [{name: pd.csi.storage.gke.io, nodeID: n1, allocatable: {count: 1}}]}
+        - *settled-claim
+        - kind: PersistentVolume
+          metadata: {name: zzns-v1, labels: {topology.kubernetes.io/zone: zzns-a}}
+          spec: {<<: *volume-spec, gcePersistentDisk: {pdName: zzns-v1}}
+        - *mounting
+      - - *node-1
+        - *migrated
+        - *settled-claim
+        - kind: PersistentVolume
+          metadata: {name: zzns-v1}
+          spec:
+            <<: *volume-spec
+            awsElasticBlockStore: {volumeID: "aws://zzns-a/vol-1"}
+            nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [zzns-b]}]}]}}
+        - *mounting
+      - - *node-1
+        - *migrated
+        - {<<: *running-a, spec: {containers: *one-cpu, nodeName: zzns-n1, volumes: [{name: disk, gcePersistentDisk: {pdName: zzns-v2}}]}}
+        - {<<: *pod, spec: {<<: *wants, volumes: [{name: disk, gcePersistentDisk: {pdName: zzns-v1}}]}}
+      - - *node-1
+        - {kind: CSINode, metadata: {name: zzns-n1}, spec: {drivers: [{name: zzns-disks, nodeID: n1, allocatable: {count: 1}}]}}
+        - {kind: PersistentVolume, metadata: {name: zzns-v2}, spec: {<<: *volume-spec, storageClassName: zzns-slow, csi: {driver: zzns-disks, volumeHandle: zzns-v2}}}
+        - {kind: VolumeAttachment, metadata: {name: zzns-a1}, spec: {attacher: zzns-disks, nodeName: zzns-n1, source: {persistentVolumeName: zzns-v2}}}
+        - &own-class {<<: *waiting, provisioner: zzns-disks}
+        - *claim
+        - *mounting
+      - - *node-1
+        - {kind: CSIDriver, metadata: {name: zzns-disks}, spec: {storageCapacity: true}}
+        - {kind: CSIStorageCapacity, metadata: {name: space}, storageClassName: zzns-fast, nodeTopology: {}, capacity: 500Mi}
+        - *own-class
+        - *claim
+        - *mounting
+      - - *node-1
+        - {<<: *settled-claim, spec: {<<: *settled-spec, accessModes: [ReadWriteOncePod]}}
+        - {<<: *volume, spec: {<<: *volume-spec, accessModes: [ReadWriteOncePod], csi: {driver: example.com, volumeHandle: zzns-v1}}}
+        - {<<: *running-a, spec: {containers: *one-cpu, nodeName: zzns-n1, volumes: *uses-claim}}
+        - *mounting
+      - [*node-1, {<<: *waiting, provisioner: kubernetes.io/no-provisioner}, *claim, *mounting]
     later:
       - {<<: *claim, metadata: {name: data2}}
       - {<<: *mounting, metadata: {name: d}, spec: {<<: *wants, volumes: [{name: data, persistentVolumeClaim: {claimName: data2}}]}}

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Object
-from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS, Family
+from kubeproof.conformance.systems.kubernetes.corpus.families import HINTS, KINDS, SHARED_NODES, Family
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.conformance.systems.kubernetes.corpus.session import NODE_LIFECYCLE
 
@@ -24,11 +24,12 @@ OWN_VALUES = frozenset(
     | {"volumeName", "persistentVolumeName", "volumeHandle", "storageClassName", "volume.beta.kubernetes.io/storage-class"}
 )
 """Fields, labels and annotations that name something without a namespace."""
-SHARED_ANNOTATIONS = frozenset(
-    {"storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"}
-    | {"service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"}
-)
-"""A default class would get the claims of all cases, and hints follow the capacity of all nodes."""
+SHARED_NODE_NAMES = tuple(node["metadata"]["name"] for node in SHARED_NODES)
+DEFAULT_CLASS = frozenset({"storageclass.kubernetes.io/is-default-class", "storageclass.beta.kubernetes.io/is-default-class"})
+"""A class with such an annotation would get the claims of all cases."""
+TOPOLOGY_AWARE = frozenset({"service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints"})
+"""The hints of a Service with such an annotation follow the capacity of all nodes."""
+ATTACH_DETACH = "persistentvolume-attach-detach-controller"
 CLAIM_FIELDS = frozenset({"name", "persistentVolumeClaim", "ephemeral"})
 CSI_OR_UNATTACHED = frozenset({"csi", "hostPath", "local", "nfs"})
 """Only these sources are used with attachments. An in-tree disk has a name that other cases may use, too."""
@@ -39,14 +40,15 @@ def is_apart(family: Family, value: Object) -> bool:
     metadata = value.get("metadata", {})
     if not KINDS[value["kind"]].namespaced and not metadata.get("name", "").startswith((OWN, f"{{attachment {OWN}")):
         return False
-    if metadata.get("namespace", OWN) != OWN or not SHARED_ANNOTATIONS.isdisjoint(metadata.get("annotations", ())):
+    if metadata.get("namespace", OWN) != OWN or not DEFAULT_CLASS.isdisjoint(metadata.get("annotations", ())):
         return False
-    return _is_kind_apart(family, value) and all(map(_is_part_apart, _iter_parts(value)))
+    prefixes = (OWN, *SHARED_NODE_NAMES) if family.name == HINTS else (OWN,)
+    return _is_kind_apart(family, value) and all(_is_part_apart(part, prefixes) for part in _iter_parts(value))
 
 
 def _is_kind_apart(family: Family, value: Object) -> bool:
     labels, spec = value["metadata"].get("labels", {}), value.get("spec", {})
-    has_attachments = "VolumeAttachment" in family.kinds
+    has_attachments = ATTACH_DETACH in family.components
     match value["kind"]:
         case "Namespace":
             return bool(value["metadata"]["name"] == OWN)
@@ -58,6 +60,8 @@ def _is_kind_apart(family: Family, value: Object) -> bool:
             return all(volume.keys() <= CLAIM_FIELDS for volume in spec.get("volumes", ()))
         case "PersistentVolume" if has_attachments:
             return not CSI_OR_UNATTACHED.isdisjoint(spec)
+        case "Service":
+            return family.name == HINTS or TOPOLOGY_AWARE.isdisjoint(value["metadata"].get("annotations", ()))
         case "DaemonSet":
             return OWN in spec.get("template", {}).get("spec", {}).get("nodeSelector", ())
         case "PersistentVolume":  # The pod that recycles a volume runs in the namespace `default`.
@@ -69,8 +73,8 @@ def _is_kind_apart(family: Family, value: Object) -> bool:
     return True
 
 
-def _is_part_apart(part: Object) -> bool:
-    if any(not str(part[key]).startswith(OWN) for key in OWN_VALUES.intersection(part)):
+def _is_part_apart(part: Object, prefixes: tuple[str, ...]) -> bool:
+    if any(not str(part[key]).startswith(prefixes) for key in OWN_VALUES.intersection(part)):
         return False
     if "topologyKey" not in part or part["topologyKey"] == RACK:
         return True

@@ -1,10 +1,13 @@
-"""Draws what a user does next in an experiment. These moves apply to every kind; absent.py and attaching.py have the others."""
+"""Draws what a user does next in an experiment. These moves apply to every kind; absent.py, attaching.py and placing.py have
+the others."""
 
 from __future__ import annotations
 
 import re
 from collections import Counter
 from random import Random
+
+from msgspec import structs
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Delete, Evict, Object, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS
@@ -13,9 +16,10 @@ from tools.corpus.absent import Absent, Move
 from tools.corpus.attaching import Attaching
 from tools.corpus.choices import Choices
 from tools.corpus.experiment import Experiment
-from tools.corpus.isolation import HOSTNAME
+from tools.corpus.isolation import ATTACH_DETACH, HOSTNAME
 from tools.corpus.material import ALPHABETS, MATERIALS, get_key
 from tools.corpus.patches import make_creation, make_patches
+from tools.corpus.placing import Placing
 from tools.corpus.reads import Reads
 from tools.corpus.slots import locate
 from tools.corpus.values import Values
@@ -35,6 +39,9 @@ OWNERSHIPS: tuple[Object, ...] = (
     {"blockOwnerDeletion": True},
     {},
 )
+SUFFIXES = (*"0123" * 2, "01", "x", str(2**31 - 1), str(2**31))
+"""The ends of the names of copies. They include the largest ordinal, and texts that only look like one."""
+UNKNOWN_KINDS: tuple[Object, ...] = ({"kind": "Widget"}, {"apiVersion": "example.com/v1"})
 PARTS = ((), ("spec",), ("status",), ("metadata", "labels"), ("metadata", "annotations"))
 """Edits below these also reach fields that the reference does not read, although Kubernetes may."""
 
@@ -65,8 +72,10 @@ class Moves:
         kind = self._choices.choose("kind", {kind: count**0.5 + (kind in main_kinds) for kind, count in counts.items()})
         key = self._random.choice([key for key, value in self._objects.items() if value["kind"] == kind])
         moves = self._list_moves(key, is_needed=kind in main_kinds and counts[kind] == 1) | self._absent.list_moves(kind)
-        if "VolumeAttachment" in self._family.kinds:
+        if ATTACH_DETACH in self._family.components:
             moves |= Attaching(self._random, self._objects).list_moves(kind)
+        if self._family.has_scheduler:
+            moves |= Placing(self._random, self._objects).list_moves(key)
         by_name = {move.__name__: move for move in moves}
         return by_name[self._choices.choose(kind, {move.__name__: weight for move, weight in moves.items()})](key)
 
@@ -79,6 +88,7 @@ class Moves:
         value = self._objects[key]
         removal = 0.3 if is_needed else 1.5
         moves: dict[Move, float] = {self.edit: 12, self.copy: 2, self.replace: 1.5, self.relabel: 1, self.revert: 1}
+        moves |= {self.edit_all: 1.5, self.repair: 1.5}
         moves |= {self.delete: removal, self.delete_held: removal, self.remove: removal, self.change_owners: removal}
         if "deletionTimestamp" in value["metadata"]:
             moves |= {self.remove: 4, self.release: 4}
@@ -98,6 +108,28 @@ class Moves:
         """Change a field or two."""
         old = self._objects[key]
         return make_patches(key, old, self._edit(old, "patch", self._random.choice((1, 1, 1, 2))))
+
+    def edit_all(self, key: str) -> list[Action]:
+        """Change all objects of a kind in the same way, so that none can stand in for another."""
+        patches = self.edit(key)
+        kind = self._objects[key]["kind"]
+        names = [other.partition("/")[2] for other, value in self._objects.items() if value["kind"] == kind]
+        return [structs.replace(patch, name=name) for name in names for patch in patches]
+
+    def repair(self, key: str) -> list[Action]:
+        """Give one field of an object the value that it has among the first objects, which may be what a component waits for."""
+        old = self._objects[key]
+        firsts = [value for value in MATERIALS[self._family.name].objects if value["kind"] == old["kind"]]
+        if not firsts:
+            return []
+        first = self._random.choice([value for value in firsts if get_key(value) == key] or firsts)
+        places = [(part, name) for part in ("spec", "status") for name in sorted({*old.get(part, ()), *first.get(part, ())})]
+        places += [("metadata", name) for name in ("labels", "annotations")]
+        differing = [(part, name) for part, name in places if old.get(part, {}).get(name) != first.get(part, {}).get(name)]
+        if not differing:
+            return []
+        part, name = self._random.choice(differing)
+        return make_patches(key, old, old | {part: old.get(part, {}) | {name: first.get(part, {}).get(name)}})
 
     def relabel(self, key: str) -> list[Action]:
         """Change a label."""
@@ -124,7 +156,7 @@ class Moves:
     def copy(self, key: str) -> list[Action]:
         """Create a similar object under a similar name, such as that of another ordinal."""
         stem = re.sub(r"(~?\d*|\{.*)$", "", key.partition("/")[2])
-        name = stem + self._random.choice(("0", "1", "2", "2", "3", "3", "01", "x"))
+        name = stem + self._random.choice(SUFFIXES)
         metadata: Object = {"name": name}
         if key.startswith("Node/"):
             metadata["labels"] = {HOSTNAME: name}
@@ -162,7 +194,7 @@ class Moves:
         return [Evict("Pod", key.partition("/")[2])]
 
     def change_owners(self, key: str) -> list[Action]:
-        """Orphan an object, or give it an owner that may be gone or replaced."""
+        """Orphan an object, or give it an owner that may be gone, replaced or of an unknown kind."""
         random, old = self._random, self._objects[key]["metadata"].get("ownerReferences", [])
         if old and random.random() < 0.35:
             return self._patch(key, {"metadata": {"ownerReferences": None}})
@@ -171,6 +203,8 @@ class Moves:
         kind, _, name = owner.partition("/")
         uid = self._objects[owner]["metadata"]["uid"] if owner in self._objects and random.random() < 0.85 else "former"
         reference = {"apiVersion": KINDS[kind].api_version, "kind": kind, "name": name, "uid": uid} | random.choice(OWNERSHIPS)
+        if random.random() < 0.1:
+            reference |= random.choice(UNKNOWN_KINDS)
         kept = old if random.random() < 0.3 else []
         return self._patch(key, {"metadata": {"ownerReferences": [*kept, reference]}})
 

@@ -50,4 +50,5 @@ def _omit_filled_in(value: Any) -> Any:
         return value
     omitted = ALLOCATED if value.get("clusterIP") == "None" else ALLOCATED | {"clusterIP"}
     given = {key: child for key, child in value.items() if key not in omitted and child != ALPHABETS.defaults.get(key)}
-    return {key: _omit_filled_in(child) for key, child in given.items()}
+    # The API server fills in nothing within the `data` of a revision.
+    return {key: child if key == "data" else _omit_filled_in(child) for key, child in given.items()}

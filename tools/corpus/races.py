@@ -8,14 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
-from typing import Any
+from typing import Any, cast
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Observation
-from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family
+from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family, get_path
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, owners, uid
 from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.client.controller import Change, Controller, Keys, Watched
+from kubeproof.impl.client.controller import Change, Controller, Keys, Step, Watched
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Requests
 from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, Object, create, delete_by_name
@@ -32,6 +32,8 @@ from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.job import job_controller
 from kubeproof.impl.controllers.kinds import kind_of
+from kubeproof.impl.controllers.node_lifecycle import Memory
+from kubeproof.impl.controllers.zones import EXCLUDED, NEW, NORMAL, Zone, zone_of
 from kubeproof.impl.release import Release
 from tools.corpus.isolation import DOMAINS
 
@@ -49,7 +51,7 @@ class ContraryRun(ReferenceRun):
         """Start the next step."""
         super().begin()
         if self._step == 0 and self.session.family.has_scheduler:
-            self._add_foreign_node()
+            self._replace_foreign_node()
         # In a cold step, the recorder starts the scheduler after the controllers. In any other, it may be the faster one.
         if self._step not in COLD_STEPS and (manager := self._manager):
             self._processes.stop(CONTROLLER_MANAGER)
@@ -75,12 +77,15 @@ class ContraryRun(ReferenceRun):
         """Let another case add a node once the scheduler has decided. It then retries the pods that it has rejected."""
         if self.session.family.has_scheduler:
             self._processes.converge(syncs=True)
-            self.handle(delete_by_name(NODES.path("", self.session.namespace + FOREIGN)))
-            self._add_foreign_node()
+            self._replace_foreign_node()
 
-    def _add_foreign_node(self) -> None:
+    def _replace_foreign_node(self) -> None:
+        """A pod that the limits of volumes have rejected waits for a CSINode, and not for a Node."""
         metadata = {"name": self.session.namespace + FOREIGN, "labels": dict.fromkeys(DOMAINS, "foreign")}
-        self.handle(create(NODES.path(""), {"metadata": metadata, "status": ROOMY}))
+        for kind, parts in (("Node", {"status": ROOMY}), ("CSINode", {"spec": {"drivers": []}})):
+            if kind in self.session.family.kinds:
+                self.handle(delete_by_name(get_path(kind, "", self.session.namespace + FOREIGN)))
+                self.handle(create(get_path(kind, ""), {"metadata": metadata} | parts))
 
 
 class _ContraryManager(ControllerManager):
@@ -99,7 +104,8 @@ class _ContraryWorkers(Workers):
 
 
 def _find_contrary(family: Family) -> list[Controller]:
-    return [_make_contrary().get(usual.name, usual) for usual in reversed(find_controllers(family, is_reversed=True))]
+    controllers = [_make_contrary().get(usual.name, usual) for usual in reversed(find_controllers(family, is_reversed=True))]
+    return [each._replace(reconcile=partial(_keep_zones, each)) if "nodes" in each.starts else each for each in controllers]
 
 
 @cache
@@ -125,6 +131,17 @@ def _pick_last(candidates: Sequence[Any], count: int) -> Sequence[Any]:
 def _pick_last_names(slices: Sequence[Any], count: int) -> Sequence[Any]:
     """A sync orders its slices several times, so reversing them each time would restore the usual order."""
     return _pick_last(sorted(slices, key=lambda value: at(value, "metadata", "name") or ""), count)
+
+
+def _keep_zones(monitor: Controller, view: View, memory: Memory | None, key: str, now: float) -> Step:
+    """Kubernetes forgets a zone in which no node counts only if a map has it before all zones that are not fully disrupted."""
+    after = yield from cast("Step", monitor.reconcile(view, memory, key, now))
+    assert after
+    assert isinstance(after.memory, Memory)
+    uncounted = {zone_of(node): Zone(NEW, OPTIONS.node_eviction_rate) for node in view.all(NODES) if EXCLUDED in labels_of(node)}
+    zones = uncounted | dict(memory.zones if memory else ()) | dict(after.memory.zones)
+    kept = [(name, zone._replace(state=NORMAL) if zone.state == NEW else zone) for name, zone in sorted(zones.items())]
+    return after._replace(memory=after.memory._replace(zones=tuple(kept)))
 
 
 def _find_all_budgets(view: View, change: Change) -> Iterator[Hashable]:

@@ -156,6 +156,6 @@ class _SpiedRun(ReferenceRun):
         response = super().serve(request)
         if isinstance(response.body, Watch):
             return response._replace(body=_SpiedWatch(response.body, self.accesses))
-        if request.method == "GET":
+        if request.method == "GET" and response.code == 200:
             return response._replace(body=self.accesses.spy_on(response.body, (response.body["kind"],)))
         return response

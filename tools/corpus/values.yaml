@@ -60,7 +60,7 @@ examples:
     - {name: first, image: "app:1", resources: {requests: {cpu: "3"}}}
     - {name: side, image: "app:1", restartPolicy: Always, resources: {requests: {cpu: "1"}}}
     - {name: side, image: "app:1", restartPolicy: Always, ports: [{name: http, containerPort: 8081, hostPort: 80}]}
-  Container.ports: [{name: http, containerPort: 8080}, {containerPort: 80, hostPort: 80}]
+  Container.ports: [{name: http, containerPort: 8080}, {name: http, containerPort: 8080, protocol: UDP}, {containerPort: 80, hostPort: 80}]
   hostIP: [10.2.0.1, 10.2.0.2, 0.0.0.0]
   podIP: &addresses [10.1.0.1, 10.1.0.7, 10.1.0.8, "fd00::7"]
   ip: *addresses
@@ -73,6 +73,11 @@ examples:
     - {type: DisruptionTarget, status: "True", reason: EvictionByEvictionAPI, lastTransitionTime: "{now}"}
     - {type: DisruptionTarget, status: "True", reason: PreemptionByScheduler, lastTransitionTime: "{seconds ago 300}"}
     - {type: PodResizePending, status: "True", reason: Infeasible}
+    - {type: PodScheduled, status: "False", reason: Unschedulable, lastProbeTime: "{seconds ago 300}"}
+  PodSpec.resources:
+    - {requests: {cpu: "3"}}
+    - {requests: {cpu: "3", hugepages-2Mi: 2Mi}, limits: {cpu: "3", hugepages-2Mi: 2Mi}}
+  podIPs: [{ip: 10.1.0.1}, {ip: "fd00::7"}]
   schedulingGates: [{name: example.com/gate}]
   volumes:
     - {name: more, persistentVolumeClaim: {claimName: data}}
@@ -80,7 +85,10 @@ examples:
     - name: scratch
       ephemeral: {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}, storageClassName: zzns-fast}}}
     - {name: disk, gcePersistentDisk: {pdName: zzns-v1}}
+    - {name: disk, gcePersistentDisk: {pdName: zzns-v1, readOnly: true}}
     - {name: disk, awsElasticBlockStore: {volumeID: zzns-v1}}
+    - {name: disk, awsElasticBlockStore: {volumeID: "aws://zzns-a/vol-1"}}
+    - {name: disk, csi: {driver: zzns-disks}}
     - {name: disk, iscsi: {targetPortal: 10.2.0.9, iqn: "iqn.2001-04.com.example:zzns", lun: 0}}
     - {name: disk, rbd: {monitors: [10.2.0.9], image: zzns}}
 
@@ -91,6 +99,11 @@ examples:
   LabelSelector.matchExpressions: [{key: app, operator: In, values: [web, db]}, {key: version, operator: DoesNotExist}]
   labelSelector: &selectors [{matchLabels: {app: web}}, {matchLabels: {app: web}}, {matchLabels: {app: db}}, {}]
   PodDisruptionBudgetSpec.selector: *selectors
+  selector:
+    - {matchLabels: {app: web}}
+    - {matchExpressions: [{key: app, operator: In, values: [web, db]}]}
+    - {matchExpressions: [{key: version, operator: DoesNotExist}]}
+    - {}
   matchLabelKeys: *pod-keys
   mismatchLabelKeys: *pod-keys
   namespaces: [zzns, zzns-other]
@@ -105,6 +118,8 @@ examples:
     - {key: disk, operator: DoesNotExist}
     - {key: cores, operator: Gt, values: ["2"]}
     - {key: cores, operator: Lt, values: ["8"]}
+    - {key: cores, operator: Lt, values: [x]}
+    - {key: cores, operator: Gt, values: ["9223372036854775808"]}
   matchFields: [{key: metadata.name, operator: In, values: [zzns-n2]}, {key: metadata.name, operator: NotIn, values: [zzns-n1]}]
   weight: [1, 50, 100]
   maxSkew: [1, 1, 2]
@@ -145,6 +160,7 @@ examples:
     - {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
     - {type: RollingUpdate, rollingUpdate: {maxSurge: 100%, maxUnavailable: 0}}
   StatefulSetSpec.updateStrategy: [{type: OnDelete}, {type: RollingUpdate, rollingUpdate: {partition: 1}}]
+  revisionHistoryLimit: [-1, 0, 0, 1, 2]
   whenDeleted: [Retain, Delete]
   whenScaled: [Retain, Delete]
   serviceName: [web, other]
@@ -183,14 +199,23 @@ examples:
   volumeHandle: *volumes
   claimName: [data, data2]
   volumeAttributesClassName: [zzns-gold, ""]
-  driver: &drivers [example.com, example.org, pd.csi.storage.gke.io, ebs.csi.aws.com]
+  driver: &drivers [example.com, zzns-disks, pd.csi.storage.gke.io, ebs.csi.aws.com]
   CSINodeDriver.name: *drivers
   volumesInUse: &disks [kubernetes.io/csi/zzns-disks^zzns-v1, kubernetes.io/csi/zzns-disks^zzns-v2]
   AttachedVolume.name: *disks
   devicePath: [""]
   attacher: [zzns-disks]
   persistentVolumeName: *volumes
-  provisioner: &provisioners [example.com, kubernetes.io/no-provisioner, kubernetes.io/gce-pd, kubernetes.io/other]
+  provisioner: &provisioners [example.com, zzns-disks, kubernetes.io/no-provisioner, kubernetes.io/gce-pd, kubernetes.io/other]
+  PersistentVolumeSpec.nodeAffinity:
+    - {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [zzns-a]}]}]}}
+    - {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: In, values: [zzns-b]}]}]}}
+    - {required: {nodeSelectorTerms: [{matchExpressions: [{key: topology.kubernetes.io/zone, operator: Exists}]}]}}
+    - {required: {nodeSelectorTerms: [{matchExpressions: [{key: failure-domain.beta.kubernetes.io/zone, operator: In, values: [zzns-a]}]}]}}
+    - {required: {nodeSelectorTerms: [{matchFields: [{key: metadata.name, operator: In, values: [zzns-n2]}]}]}}
+  nodeTopology: [{}, {matchLabels: {topology.kubernetes.io/zone: zzns-a}}, {matchLabels: {topology.kubernetes.io/zone: zzns-b}}]
+  CSIStorageCapacity.capacity: &spaces [500Mi, 1Gi, 5Gi]
+  maximumVolumeSize: *spaces
   TopologySelectorLabelRequirement.key: [topology.kubernetes.io/zone]
   TopologySelectorLabelRequirement.values: *zones
 
@@ -216,6 +241,7 @@ examples:
     - {type: ContainerResource, containerResource: {name: cpu, container: app, target: {type: Utilization, averageUtilization: 50}}}
     - {type: Pods, pods: {metric: {name: requests}, target: {type: AverageValue, averageValue: "1"}}}
     - {type: External, external: {metric: {name: requests}, target: {type: Value, value: "1"}}}
+    - {type: Object, object: {describedObject: {kind: Service, name: web}, metric: {name: requests}, target: {type: Value, value: "1"}}}
   averageUtilization: [20, 50, 80, 200]
   tolerance: ["0", 500m]
   selectPolicy: [Max, Min, Disabled]
@@ -228,8 +254,15 @@ keys:
   selector: *pod-keys
   Node.labels: &node-keys [topology.kubernetes.io/zone, zzns-rack, disk, cores]
   nodeSelector: *node-keys
-  annotations: [note]
-  requests: &resources [cpu, cpu, memory, ephemeral-storage, example.com/gpu]
+  PersistentVolume.labels: [topology.kubernetes.io/zone, failure-domain.beta.kubernetes.io/zone, app]
+  annotations: [note, note, kubectl.kubernetes.io/last-applied-configuration]
+  # Controllers set some of these keys themselves, or omit them when they copy a map.
+  Service.labels: &reserved [app, service.kubernetes.io/headless, kubernetes.io/service-name, endpointslice.kubernetes.io/managed-by]
+  ReplicaSet.annotations: [note, deployment.kubernetes.io/revision]
+  ControllerRevision.labels: [app, controller-revision-hash]
+  Endpoints.labels: *reserved
+  Endpoints.annotations: [note, kubectl.kubernetes.io/last-applied-configuration, endpoints.kubernetes.io/over-capacity]
+  requests: &resources [cpu, cpu, memory, ephemeral-storage, example.com/gpu, kubernetes.io/other]
   limits: *resources
   overhead: *resources
   allocatedResources: *resources
@@ -267,7 +300,8 @@ entries:
   cores: ["2", "8"]
   zzns-rack: [r1, r2]
   kubernetes.io/hostname: *nodes
-  topology.kubernetes.io/zone: *zones
+  topology.kubernetes.io/zone: [zzns-a, zzns-a, zzns-b, zzns-b, zzns-a__zzns-b]
+  topology.gke.io/zone: *zones
   failure-domain.beta.kubernetes.io/zone: *zones
   topology.kubernetes.io/region: &regions [zzns-east, zzns-west]
   failure-domain.beta.kubernetes.io/region: *regions
@@ -281,7 +315,9 @@ entries:
   volume.kubernetes.io/selected-node: *nodes
   volume.kubernetes.io/storage-provisioner: *provisioners
   pv.kubernetes.io/provisioned-by: *provisioners
-  storage.alpha.kubernetes.io/migrated-plugins: [kubernetes.io/gce-pd]
+  storage.alpha.kubernetes.io/migrated-plugins: [kubernetes.io/gce-pd, kubernetes.io/aws-ebs]
+  service.kubernetes.io/topology-mode: &modes [Auto, Auto, auto, Disabled]
+  service.kubernetes.io/topology-aware-hints: *modes
   kubernetes.io/service-name: [web, other]
   kubernetes.io/service-account.name: [robot, default, other]
   kubernetes.io/service-account.uid: ["{uid ServiceAccount/robot}", former]

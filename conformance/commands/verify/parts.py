@@ -169,7 +169,7 @@ PARTS = (
         "other controllers",
         "EndpointSlices, Endpoints",
         ("endpoints",),
-        ("controllers/endpoints-*", "corpus/endpoints.*"),
+        ("controllers/endpoints-*", "corpus/endpoints*"),
         "failover-paused-slices",
         "their leader pauses",
         systems=CLUSTERS,

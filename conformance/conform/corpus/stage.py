@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
     Recording,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import EARLY_S, LATE_S, NEAR_END_S
-from kubeproof.conformance.systems.kubernetes.corpus.families import PRIORITY_CLASSES
+from kubeproof.conformance.systems.kubernetes.corpus.families import HINTS, PRIORITY_CLASSES, SHARED_NODES
 from kubeproof.conformance.systems.kubernetes.corpus.reference import FIRST_SECOND, SLOW_REQUESTS_S
 from kubeproof.impl.client.requests import NAMESPACES, create
 
@@ -116,6 +116,9 @@ class Stage:
         """Create what the cases count on. Admission waits for a namespace that it does not know yet, so these come early."""
         for value in PRIORITY_CLASSES:
             self._create("/apis/scheduling.k8s.io/v1/priorityclasses", value)
+        if any(tenant.case.family == HINTS for tenant in self._tenants):
+            for value in SHARED_NODES:
+                self._create("/api/v1/nodes", value)
         for tenant in self._tenants:
             if "Namespace" not in tenant.session.family.kinds:
                 self._create_namespace(tenant)

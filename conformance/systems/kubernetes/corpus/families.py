@@ -34,6 +34,25 @@ PRIORITY_CLASSES: tuple[Object, ...] = (
     {"metadata": {"name": "high"}, "value": 1000},
     {"metadata": {"name": "polite"}, "value": 1000, "preemptionPolicy": "Never"},
 )
+HINTS = "endpoints-hints"
+"""The family of Services with `topology-mode: Auto`. Their hints follow the processors of all nodes, so its cases have no nodes
+of their own, and share the following ones."""
+
+
+def _make_node(name: str, labels: Object, cpu: str, ready: str = "True") -> Object:
+    status = {"allocatable": {"cpu": cpu}, "conditions": [{"type": "Ready", "status": ready}]}
+    return {"metadata": {"name": name, "labels": labels}, "status": status}
+
+
+_ZONE = "topology.kubernetes.io/zone"
+SHARED_NODES = (
+    _make_node("east-1", {_ZONE: "east"}, "4"),
+    _make_node("west-1", {_ZONE: "west"}, "1500m"),
+    _make_node("west-2", {_ZONE: "west"}, "2500m"),
+    _make_node("unready", {_ZONE: "north"}, "16", ready="False"),
+    _make_node("control", {"node-role.kubernetes.io/control-plane": ""}, "16"),
+)
+"""Two zones have the same capacity, since the last two nodes do not count."""
 
 
 class Family(NamedTuple):
@@ -70,6 +89,7 @@ FAMILIES = {
         _declare("replicaset", "replicaset replicationcontroller", "ReplicaSet ReplicationController Pod"),
         _declare("deployment", "deployment", "Deployment ReplicaSet Pod"),
         _declare("endpoints", "endpoints endpointslice endpointslice-mirroring", "Service Endpoints EndpointSlice Pod Node"),
+        _declare(HINTS, "endpointslice", "Service EndpointSlice Pod"),
         _declare("disruption", "disruption", "PodDisruptionBudget Pod ReplicaSet Deployment StatefulSet"),
         _declare("collector", "garbage-collector", "ConfigMap Pod ReplicaSet StorageClass"),
         _declare("quota", "resourcequota", "ResourceQuota LimitRange Pod Service PersistentVolumeClaim"),
@@ -94,7 +114,12 @@ FAMILIES = {
         _declare("roles", "clusterrole-aggregation", "ClusterRole"),
         _declare("autoscalers", "horizontal-pod-autoscaler", "HorizontalPodAutoscaler ReplicaSet Pod"),
         _declare("scheduler", "", "Pod Node PodDisruptionBudget Service", has_scheduler=True),
-        _declare("scheduler-volumes", "persistentvolume-binder", f"{_STORAGE} CSINode Pod Node", has_scheduler=True),
+        _declare(
+            "scheduler-volumes",
+            "persistentvolume-binder",
+            f"{_STORAGE} CSINode CSIDriver CSIStorageCapacity VolumeAttachment Pod Node",
+            has_scheduler=True,
+        ),
     )
 }
 _COMPARED = {kind for family in FAMILIES.values() for kind in family.kinds}

@@ -27,9 +27,11 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
 from kubeproof.conformance.systems.kubernetes.corpus.families import (
     DISABLED_PLUGINS,
     FAMILIES,
+    HINTS,
     KINDS,
     OPTIONS,
     PRIORITY_CLASSES,
+    SHARED_NODES,
     Family,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
@@ -43,7 +45,7 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Unrest
-from kubeproof.impl.client.requests import NAMESPACES, collection_of, create
+from kubeproof.impl.client.requests import NAMESPACES, NODES, collection_of, create
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import attach_detach
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
@@ -169,6 +171,8 @@ class ReferenceRun(Alone):
             self.handle(create(NAMESPACES.path(""), {"metadata": {"name": self.session.namespace}}))
             for value in PRIORITY_CLASSES if "Pod" in self.session.family.kinds else ():
                 self.handle(create("/apis/scheduling.k8s.io/v1/priorityclasses", value))
+            for value in SHARED_NODES if self.session.family.name == HINTS else ():
+                self.handle(create(NODES.path(""), value))
         if self._step in COLD_STEPS:
             self._processes.stop(CONTROLLER_MANAGER)
             self._processes.stop(SCHEDULER)
