@@ -11,7 +11,6 @@ from msgspec import structs
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
-from kubeproof.conformance.systems.kubernetes.corpus.declared import is_declared
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, TooManyWrites, play
 from kubeproof.impl.client.process import Unrest
@@ -41,7 +40,7 @@ class Difference(NamedTuple):
 
 
 def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observation]) -> Difference | None:
-    """Return the first difference that is not declared. It compares as many steps as both runs have."""
+    """Return the first difference. It compares as many steps as both runs have."""
     ours: dict[str, Object | None] = {}
     theirs: dict[str, Object | None] = {}
     for step, (one, other) in enumerate(zip(expected, seen, strict=False)):
@@ -66,9 +65,7 @@ def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observat
         ]
         for subject, name, first, second in pairs:
             for field, *values in _iter_differences(first, second, name):
-                difference = Difference(step, subject, field, *values)
-                if not is_declared(difference.place):
-                    return difference
+                return Difference(step, subject, field, *values)
     return None
 
 
