@@ -129,13 +129,12 @@ def _usage(workload: Workload, name: str, container: str | None) -> Usage:
     shares = {} if total is None else {each["metadata"]["name"]: total // len(ready) for each in ready}
     usage = Usage({}, [], [])
     for pod in workload.pods:
-        own, pod_name = read_usage(pod, name), pod["metadata"]["name"]
-        amount = shares.get(pod_name) if own is None else own
-        # The metrics are fetched before any pod is ignored (getContainerMetrics).
-        if amount is not None and not _select_containers(pod, container):
-            raise NoMetric(f"container {container} not found in Pod {pod_name}")
         if is_deleted(pod) or phase(pod) == "Failed":
             continue
+        own, pod_name = read_usage(pod, name), pod["metadata"]["name"]
+        amount = shares.get(pod_name) if own is None else own
+        if not _select_containers(pod, container):  # The other pods are still measured (getContainerMetrics).
+            amount = None
         if phase(pod) == "Pending" or (amount is not None and name == "cpu" and _is_starting(pod, workload.now)):
             usage.unready.append(pod_name)
         elif amount is None:

@@ -94,7 +94,7 @@ def test_the_request_of_a_pod(spec, percent):
     ("metric", "problem"),
     [
         (CPU, "request no cpu"),
-        ({"type": "ContainerResource", "containerResource": UTILIZATION | {"container": "x"}}, "not found"),
+        ({"type": "ContainerResource", "containerResource": UTILIZATION | {"container": "x"}}, "no ready pod has a usage"),
     ],
 )
 def test_a_utilization_needs_a_request(metric, problem):
@@ -102,14 +102,12 @@ def test_a_utilization_needs_a_request(metric, problem):
         proposal(Workload(WEB, make_users("1", resources={"requests": {"cpu": "0"}}), 1, 1, NOW), metric)
 
 
+@pytest.mark.parametrize("other", ["- pending", "9"])
 @pytest.mark.parametrize(("target", "replicas"), [(UTILIZATION["target"], 12), ({"averageValue": "500m"}, 8)])
-def test_a_pod_without_the_container_fails_its_metric_only_if_it_is_measured(target, replicas):
+def test_a_pod_without_the_container_has_no_usage_and_no_request(other, target, replicas):
     metric = {"type": "ContainerResource", "containerResource": {"name": "cpu", "container": "main", "target": target}}
-    usual = make_users("2, 2")
-    _, _, pending, failed = make_users("-, -, - pending, 1 failed", containers=[{"name": "other"}])
-    assert proposal(Workload(WEB, [*usual, pending], 2, 2, NOW), metric).replicas == replicas
-    with pytest.raises(NoMetric, match="container main not found"):
-        proposal(Workload(WEB, [*usual, failed], 2, 2, NOW), metric)
+    pods = [*make_users("2, 2"), make_users(f"-, -, {other}", containers=[{"name": "other"}])[-1]]
+    assert proposal(Workload(WEB, pods, 2, 2, NOW), metric).replicas == replicas
 
 
 def behave(select="Max"):
