@@ -175,7 +175,8 @@ def _report(bugs: Bugs, release: Release, value: Object, remaining: list[Remaini
     ]
     changed = with_conditions(value, wanted, timestamp(now))
     if changed["status"] != value["status"]:
-        yield from sent_unless_gone(replace(f"{NAMESPACES.path(*key_of(value))}/status", changed))
+        # A failure is only logged, so it does not keep an empty namespace from being finalized (deleteAllContent).
+        yield replace(f"{NAMESPACES.path(*key_of(value))}/status", changed)
 
 
 def _finalizers(remaining: list[Remaining]) -> Counter[str]:

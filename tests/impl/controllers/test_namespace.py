@@ -92,6 +92,7 @@ def empty(*stored, fails=None, **options):
         ([], {"GET /api/v1": 503}, "pods status", True, None),
         ([], {"GET /api/v1": 400}, "pods", True, None),
         ([], {"PUT": [404, 409, 404]}, "pods pods secrets status finalize finalize", False, None),
+        ([], {"PUT": [403]}, "pods pods secrets status finalize", False, None),
         ([], {"PUT": [404, 400]}, "pods pods secrets status finalize", True, None),
     ],
 )
