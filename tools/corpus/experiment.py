@@ -23,7 +23,8 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
 )
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
-from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun
+from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX, ReferenceRun
+from kubeproof.conformance.systems.kubernetes.corpus.session import NODE_LIFECYCLE
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from kubeproof.impl.scheduler.process import FAILED_EVICTIONS_MAX
@@ -73,6 +74,7 @@ class Experiment(ReferenceRun):
         self._active_at = self.time
         self._refusals = Counter[tuple[float, str]]()
         """How often the scheduler's request for a path was refused, at each moment."""
+        self._is_flooded = False
 
     @property
     def case(self) -> Case:
@@ -84,9 +86,10 @@ class Experiment(ReferenceRun):
         """The result, once the last step is concluded.
 
         There is none if a preemption keeps being refused. The real scheduler repeats that without a pause, so the step would
-        never end, and all cases that share that scheduler would be lost.
+        never end, and all cases that share that scheduler would be lost. Nor is there one if the refused writes of the node
+        controller, which has no backoff, reach the limit of a step.
         """
-        is_restless = any(count >= FAILED_EVICTIONS_MAX for count in self._refusals.values())
+        is_restless = self._is_flooded or any(count >= FAILED_EVICTIONS_MAX for count in self._refusals.values())
         return None if is_restless else Trial(self.case, self._observations, self._goals)
 
     def begin(self) -> None:
@@ -141,6 +144,8 @@ class Experiment(ReferenceRun):
 
     def serve(self, request: Request) -> Response:
         """Answer a request of a component, and note its effect."""
+        if self._is_flooded:
+            return Response(FORBIDDEN, {})
         revision, count = self.store.store.revision, len(self.writes)
         response = super().serve(request)
         if len(self.writes) > count:
@@ -152,6 +157,8 @@ class Experiment(ReferenceRun):
                 self.effects.append(Write(what, self.time - self._active_at, is_refused=True))
                 if self.session.family.has_scheduler:
                     self._refusals[self.time, request.path] += 1
+                elif NODE_LIFECYCLE in self.session.family.components and self.writes.count(what) == WRITES_MAX:
+                    self._is_flooded = True
         return response
 
     def _predict(self, action: Action) -> dict[str, Object]:
