@@ -6,6 +6,8 @@ It differs from kube-apiserver in these ways, and in those of unimplemented.py:
   `proxy`. The only response in protobuf is that of `/openapi/v2`.
 - A request body, and what a JSON patch makes of an object, has at most 200 levels instead of 10,000.
 - The limit of 1.5 MiB for a stored object applies to its JSON, and a larger one is not tried again without its `managedFields`.
+- The `data` of a ControllerRevision is compared as a value. kube-apiserver compares its text, and so refuses each patch unless
+  that text is compact and sorted.
 - A watch lasts 30 minutes by default. History is compacted after 5 to 10 minutes.
 - Only `envtest` accepts client certificates and anonymous requests. There is no Node authorizer, and there are no
   `system:controller:*` roles and no Pod Security exemptions.

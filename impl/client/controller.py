@@ -50,6 +50,8 @@ class Next(NamedTuple):
     """The key is requeued after this time, even if nothing changes (RequeueAfter)."""
     has_failed: bool = False
     """Whether the key is requeued with exponential backoff."""
+    report: Report | None = None
+    """An Event about a failure that no request has shown. It is written only if the controller runs with its Events."""
 
 
 class Remember(NamedTuple):

@@ -81,6 +81,8 @@ def _described(
             request = step.send(response)  # type: ignore[arg-type]
         except StopIteration as end:
             result: Next | None = end.value
+            if result and result.report:
+                yield result.report
             return result
         response = yield request
         if subject is None or not isinstance(request, Request) or request.method == "GET" or is_namespace_terminating(response):

@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller, Failed, Next, Step, Watched, Work, no_keys, sent, sent_unless_gone
+from kubeproof.impl.client.reports import WARNING, Report
 from kubeproof.impl.client.requests import (
     CONTROLLER_REVISIONS,
     PERSISTENT_VOLUME_CLAIMS,
@@ -110,6 +111,10 @@ class Situation(NamedTuple):
         return phase(pod) == "Running" and is_available(pod, self.stateful_set["spec"].get("minReadySeconds", 0), self.now)
 
 
+class _ClaimsMissing(Failed):
+    """A pod is not created, because one of its claims was rejected or is being deleted."""
+
+
 def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES, hashed: Hashed = keep, *, is_semantic: bool = True) -> Controller:
     """The controller for all StatefulSets. `is_semantic` is the feature gate StatefulSetSemanticRevisionComparison."""
     watches = (
@@ -146,25 +151,28 @@ def _reconcile(
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
     situation = Situation(stateful_set, current, latest, pods, now, view.release)
     replaced = 0
-    has_failed = False
+    result = Next()
     if not is_deleted(stateful_set):
         try:
             replaced = yield from _advance(bugs, fixes, view, situation)
+        except _ClaimsMissing as error:
+            result = Next(has_failed=True, report=Report(stateful_set, "FailedCreate", str(error), WARNING))
         except Failed:
-            has_failed = True
+            result = Next(has_failed=True)
     # Only a StatefulSet that is being deleted counts the pods without an ordinal (updateStatefulSet).
     counted = found if is_deleted(stateful_set) else pods.values()
     status = _status(situation, counted, replaced) | {"collisionCount": collisions}
     if _is_inconsistent(stateful_set["status"], status):
         response = yield from _write_status(view, stateful_set, status)
-        has_failed |= response.code >= 400
+        if response.code >= 400:
+            result = result._replace(has_failed=True)
     yield from forget(history, [current, latest, *in_use], history_limit)
     min_ready_s = stateful_set["spec"].get("minReadySeconds", 0)
     if view.release.has(Behaviour.STATEFUL_AVAILABILITY_TIMED):
-        return Next(after_s=available_in_s(found, min_ready_s, now), has_failed=has_failed)
-    if min_ready_s and not has_failed and status["availableReplicas"] != stateful_set["spec"]["replicas"]:
+        return result._replace(after_s=available_in_s(found, min_ready_s, now))
+    if min_ready_s and not result.has_failed and status["availableReplicas"] != stateful_set["spec"]["replicas"]:
         return Next(after_s=min_ready_s)
-    return Next(has_failed=has_failed)
+    return result
 
 
 def _list_candidates(view: View, stateful_set: Object) -> list[Object]:
@@ -254,7 +262,6 @@ def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Wo
                 raise Failed("the claims of the former pod are about to be deleted")
             # processReplica returns no error here, and no change of a claim requeues the StatefulSet.
             return
-        yield from create_claims(view, stateful_set, ordinal)
         yield from _create_pod(view, stateful_set, ordinal, new)
     elif has_ended(pod):
         if not is_deleted(pod):
@@ -268,7 +275,12 @@ def _sustain(fixes: Fixes, view: View, situation: Situation, ordinal: int) -> Wo
 
 
 def _create_pod(view: View, stateful_set: Object, ordinal: int, pod: Object) -> Work:
-    """Create a pod, and set the owner of its claims (CreateStatefulPod). Raises Failed."""
+    """Create the claims of a pod and the pod, and then set the owner of those claims (CreateStatefulPod). Raises Failed."""
+    try:
+        yield from create_claims(view, stateful_set, ordinal)
+    except Failed as error:
+        action = f"Create Pod {pod['metadata']['name']} in StatefulSet {stateful_set['metadata']['name']}"
+        raise _ClaimsMissing(f"{action} failed error: {error}") from error
     response = yield create(PODS.path(stateful_set["metadata"]["namespace"]), pod)
     if response.code < 400:
         yield from own_claims(view, stateful_set, ordinal, response.body, is_surplus=False)

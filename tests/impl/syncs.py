@@ -110,7 +110,7 @@ class Sync:
         self.requests, self.bodies, self.reports = [], [], []
         self._stored = make_view(*stored)
         self._fails = {start: [*codes] if isinstance(codes, list) else [codes] * REQUESTS_MAX for start, codes in fails.items()}
-        self.memory, self.after_s, self.has_failed = self._run(step)
+        self.memory, self.after_s, self.has_failed, _report = self._run(step)
         self.reasons = [report.reason for report in self.reports]
         self.writes = [text for text in self.requests if not text.startswith("GET")]
 

@@ -41,6 +41,15 @@ def test_a_pod_that_exists_already_is_no_failure(bench: Bench) -> None:
     assert bench.events("StatefulSet") == []
 
 
+def test_a_terminating_claim_fails_the_creation_of_its_pod(bench: Bench) -> None:
+    claim = {"metadata": {"name": "data-web-0", "finalizers": ["example.com/hold"]}, "spec": CLAIM}
+    bench.send("POST", PATHS["PersistentVolumeClaim"], claim)
+    bench.delete("PersistentVolumeClaim", "data-web-0")
+    bench.create("StatefulSet", "web", spec=workload(volumeClaimTemplates=[{"metadata": {"name": "data"}, "spec": CLAIM}]))
+    failure = "FailedCreate: Create Pod web-0 in StatefulSet web failed error: the claim data-web-0 is being deleted"
+    assert bench.events("StatefulSet") == [failure]
+
+
 def test_a_flood_is_dropped(bench: Bench) -> None:
     bench.create("ReplicaSet", "web", spec=workload(replicas=BURST + 5))
     assert len(bench.events("ReplicaSet")) == BURST

@@ -144,7 +144,9 @@ class Session:
 
     def _create(self, value: Object, pause: Callable[[], None]) -> Response:
         kind = value["kind"]
-        response = self._send(create(get_path(kind, self.namespace), value | {"apiVersion": KINDS[kind].api_version}))
+        # The API server refuses each patch of a ControllerRevision whose data was not compact and sorted, as kubectl sends it.
+        body = encode(value | {"apiVersion": KINDS[kind].api_version}).encode()
+        response = self._send(create(get_path(kind, self.namespace), {})._replace(body=body))
         if response.code < 300:
             metadata = response.body["metadata"]
             self._placeholders.learn(kind, response.body)  # The next action may need its uid before a watch reports it.
