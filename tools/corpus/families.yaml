@@ -147,6 +147,15 @@ families:
     starts:
       - [*deployment]
       - [{<<: *deployment, spec: {<<: *workload, replicas: 2, strategy: {type: Recreate}}}]
+      # A case is too short to build up a history of rollouts.
+      - - kind: ReplicaSet
+          metadata: {name: first, labels: *web, annotations: {deployment.kubernetes.io/revision: "1"}}
+          spec: {<<: *workload, replicas: 0, template: {<<: *template, spec: {containers: [{name: app, image: "app:2"}]}}}
+        - kind: ReplicaSet
+          metadata: {name: second, labels: *web, annotations: {deployment.kubernetes.io/revision: "2"}}
+          spec: {<<: *workload, replicas: 2, template: {<<: *template, spec: {containers: [{name: app, image: "app:3"}]}}}
+          status: {replicas: 2, readyReplicas: 2, availableReplicas: 2, observedGeneration: 1}
+        - {<<: *deployment, spec: {<<: *workload, replicas: 2, revisionHistoryLimit: 1}}
     later:
       - *pod
       - {<<: *replica-set, metadata: {name: old, labels: *web}}
