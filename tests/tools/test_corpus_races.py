@@ -120,13 +120,19 @@ def test_a_refused_preemption_would_keep_the_real_scheduler_busy(what, has_trial
 @pytest.mark.parametrize(("count", "has_trial"), [(1, True), (4, False)])
 def test_the_node_controller_repeats_refused_writes_without_backoff(count, has_trial):
     nodes = [make("nodes", "Node", f"zzns-n{number}") for number in range(count)]
-    case = Case("", "nodes", [nodes, [], [Refuse("UPDATE.nodes.status", lasts=True)], []])
+    case = Case("", "nodes", [nodes, [], [Refuse("UPDATE.nodes.status", lasts=True)], [], [], []])
     assert (repeat(case, Branches()) is not None) == has_trial
 
 
 def test_a_map_decides_whether_a_zone_in_which_no_node_counts_is_forgotten():
     node = make("nodes", "Node", metadata={"labels": {"node.kubernetes.io/exclude-disruption": ""}})
     assert list_steady("nodes", [node], [], []) == [True, True, False]
+
+
+def test_a_node_may_be_tainted_before_its_zone_stops_evicting():
+    *first, late = [make("nodes", "Node", f"zzns-n{number}") for number in range(4)]
+    assert list_steady("nodes", first, [], []) == [True, True, True]
+    assert list_steady("nodes", first, [late], []) == [True, True, False]
 
 
 def test_a_new_pod_of_an_unready_node_may_be_observed_before_it_is_ready():

@@ -32,7 +32,7 @@ from kubeproof.impl.controllers.events import with_events
 from kubeproof.impl.controllers.garbage_collector import Item, garbage_collector
 from kubeproof.impl.controllers.job import job_controller
 from kubeproof.impl.controllers.kinds import kind_of
-from kubeproof.impl.controllers.node_lifecycle import Memory
+from kubeproof.impl.controllers.node_lifecycle import TAINT_PERIOD_S, Memory
 from kubeproof.impl.controllers.zones import EXCLUDED, NEW, NORMAL, Zone, zone_of
 from kubeproof.impl.release import Release
 from tools.corpus.isolation import DOMAINS
@@ -105,7 +105,7 @@ class _ContraryWorkers(Workers):
 
 def _find_contrary(family: Family) -> list[Controller]:
     controllers = [_make_contrary().get(usual.name, usual) for usual in reversed(find_controllers(family, is_reversed=True))]
-    return [each._replace(reconcile=partial(_keep_zones, each)) if "nodes" in each.starts else each for each in controllers]
+    return [each._replace(reconcile=partial(_monitor_nodes, each)) if "nodes" in each.starts else each for each in controllers]
 
 
 @cache
@@ -133,15 +133,24 @@ def _pick_last_names(slices: Sequence[Any], count: int) -> Sequence[Any]:
     return _pick_last(sorted(slices, key=lambda value: at(value, "metadata", "name") or ""), count)
 
 
-def _keep_zones(monitor: Controller, view: View, memory: Memory | None, key: str, now: float) -> Step:
-    """Kubernetes forgets a zone in which no node counts only if a map has it before all zones that are not fully disrupted."""
+def _monitor_nodes(monitor: Controller, view: View, memory: Memory | None, key: str, now: float) -> Step:
+    """Kubernetes may taint a node during the pass that stops the evictions of its zone, since another goroutine does that."""
     after = yield from cast("Step", monitor.reconcile(view, memory, key, now))
     assert after
     assert isinstance(after.memory, Memory)
+    old, new, after_s = dict(memory.zones if memory else ()), dict(after.memory.zones), after.after_s
+    for name, zone in new.items():
+        rate = old[name].rate if name in old else OPTIONS.node_eviction_rate
+        if rate and zone.waiting and not zone.rate:  # The next pass stops the zone.
+            new[name], after_s = zone._replace(state=NORMAL, rate=rate), TAINT_PERIOD_S
+    return after._replace(memory=after.memory._replace(zones=_keep_zones(view, old | new)), after_s=after_s)
+
+
+def _keep_zones(view: View, zones: dict[str, Zone]) -> tuple[tuple[str, Zone], ...]:
+    """Kubernetes forgets a zone in which no node counts only if a map has it before all zones that are not fully disrupted."""
     uncounted = {zone_of(node): Zone(NEW, OPTIONS.node_eviction_rate) for node in view.all(NODES) if EXCLUDED in labels_of(node)}
-    zones = uncounted | dict(memory.zones if memory else ()) | dict(after.memory.zones)
-    kept = [(name, zone._replace(state=NORMAL) if zone.state == NEW else zone) for name, zone in sorted(zones.items())]
-    return after._replace(memory=after.memory._replace(zones=tuple(kept)))
+    kept = sorted((uncounted | zones).items())
+    return tuple((name, zone._replace(state=NORMAL) if zone.state == NEW else zone) for name, zone in kept)
 
 
 def _find_all_budgets(view: View, change: Change) -> Iterator[Hashable]:
