@@ -135,6 +135,12 @@ def test_a_node_may_be_tainted_before_its_zone_stops_evicting():
     assert list_steady("nodes", first, [late], []) == [True, True, False]
 
 
+def test_the_first_pods_of_an_unready_node_race_the_first_pass():
+    pod, _node = start("nodes")
+    node = make("nodes", "Node", status={"conditions": [{"type": "Ready", "status": "False"}]})
+    assert list_steady("nodes", [pod, node]) == [False]
+
+
 def test_a_new_pod_of_an_unready_node_may_be_observed_before_it_is_ready():
     pod, node = start("nodes")
     assert list_steady("nodes", [node], [], [], [pod]) == [True, True, True, False]

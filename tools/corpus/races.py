@@ -143,7 +143,9 @@ def _monitor_nodes(monitor: Controller, view: View, memory: Memory | None, key: 
         rate = old[name].rate if name in old else OPTIONS.node_eviction_rate
         if rate and zone.waiting and not zone.rate:  # The next pass stops the zone.
             new[name], after_s = zone._replace(state=NORMAL, rate=rate), TAINT_PERIOD_S
-    return after._replace(memory=after.memory._replace(zones=_keep_zones(view, old | new)), after_s=after_s)
+    # The workers for the first list of pods start with the first pass. If they come after it, they take each pod for a new one.
+    signs = after.memory.signs if memory else tuple((name, sign._replace(pods=())) for name, sign in after.memory.signs)
+    return after._replace(memory=Memory(after.memory.due, signs, _keep_zones(view, old | new)), after_s=after_s)
 
 
 def _keep_zones(view: View, zones: dict[str, Zone]) -> tuple[tuple[str, Zone], ...]:
