@@ -74,7 +74,10 @@ class Pass:
         for node in self._nodes:
             name, zone = node["metadata"]["name"], zone_of(node)
             self._zones.setdefault(zone, Zone(NEW, self._options.node_eviction_rate))
-            is_forgotten = self._zones[zone].state == NEW if name in known else not (yield from _try(self._clear(node)))
+            if name in known:
+                is_forgotten = self._zones[zone].state == NEW
+            else:  # A new node loses its taint. If that fails, the zone still does not know of it (markNodeForTainting).
+                is_forgotten = not (yield from _try(self._clear(node)))
             ready = yield from self._update_health(node, known.get(name))
             if ready is None:
                 continue
@@ -148,11 +151,13 @@ class Pass:
         before = found["status"] if found else ""
         if self._now <= sign.time + grace:
             return before
+        if found is None:  # The heartbeat that the controller itself writes is no sign of life.
+            sign = sign._replace(heartbeat=node["metadata"]["creationTimestamp"])
+        # If the write fails, the next attempt starts from this sign.
+        self._signs[name] = sign = sign._replace(has_unmarked_pods=last is not None and last.has_unmarked_pods)
         if before != "Unknown":
             yield from sent_unless_gone(replace(f"{NODES.path('', name)}/status", _silenced(node, self._now)))
-        if found is None:  # The heartbeat that the controller itself has written is no sign of life.
-            self._signs[name] = sign = sign._replace(heartbeat=node["metadata"]["creationTimestamp"])
-        if before == "True" or (last and last.has_unmarked_pods) or not self._bugs.pods_marked_once:
+        if before == "True" or sign.has_unmarked_pods or not self._bugs.pods_marked_once:
             has_marked = yield from mark_pods(self._view, name, self._now)
             self._signs[name] = sign._replace(has_unmarked_pods=not has_marked)
         return "Unknown"
@@ -197,10 +202,10 @@ class Pass:
             return
         if is_down:
             if self._bugs.outage_leaves_taint:  # another pass taints the first one, which the nodes below do not show
-                yield from self._swap(self._nodes[0], "Unknown")
+                yield from _try(self._swap(self._nodes[0], "Unknown"))
             for node in self._nodes:
                 if zone_of(node) in self._zones:
-                    yield from self._clear(node)
+                    yield from _try(self._clear(node))
             self._zones = {name: zone._replace(state=FULL, rate=0.0) for name, zone in self._zones.items()}
             return
         if was_down:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.impl.controllers import DEFAULT
-from kubeproof.impl.controllers.bugs import NO_BUGS
+from kubeproof.impl.controllers.bugs import AS_RELEASED, NO_BUGS
 from kubeproof.impl.controllers.node_lifecycle import Memory, Sign, node_lifecycle
 from kubeproof.impl.controllers.zones import EXCLUDED, FULL, NORMAL, Zone, rate_of, state_of
 from tests.impl.controllers.nodes import MERGE, NODES, PODS, READY, Nodes
@@ -186,6 +186,26 @@ def test_the_heartbeat_that_the_controller_writes_is_no_sign_of_life():
 def test_a_taint_that_cannot_be_removed_holds_up_no_other_node(ready, sign, waiting):
     done = monitor(make_node(ready=ready, spec=taint("not-ready")), make_node("sick", "False"), sign=sign, fails={"PATCH": 403})
     assert done.memory.zones[0][1].waiting == waiting
+
+
+def test_an_outage_stops_the_evictions_although_a_taint_cannot_be_removed():
+    down = [make_node(name, "False", spec=taint("not-ready")) for name in ("other", "node")]
+    done = monitor(*down, fails={"PATCH": [403]})
+    assert (sorted(done.writes), done.has_failed) == (["PATCH nodes/node", "PATCH nodes/other"], False)
+    assert dict(done.memory.zones) == {"/": Zone(FULL, 0)}
+
+
+def test_a_new_attempt_takes_no_earlier_write_of_the_controller_for_a_sign_of_life():
+    written = monitor(register(100), sign=None).status
+    done = monitor(register(100), sign=None, stored=[register(100) | {"status": written}], fails={"PUT": [409]})
+    assert dict(done.memory.signs)["node"].time == NOW - 100
+
+
+def test_a_new_attempt_still_marks_the_pods_that_an_earlier_pass_could_not():
+    controller = node_lifecycle(DEFAULT, AS_RELEASED)
+    memory = Memory(NOW, (("node", EXPIRED._replace(has_unmarked_pods=True)),), ())
+    done = sync(controller, make_node(), make_pod(), memory=memory, stored=[make_node(ready="Unknown")], fails={"PUT": [409]})
+    assert done.list_names("PUT pods/") == ["web/status"]
 
 
 def test_a_node_whose_taint_fails_loses_its_turn():
