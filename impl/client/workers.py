@@ -255,7 +255,7 @@ class _Worker:
             return
         for position, key in enumerate(keys):
             if position and self.controller.is_serial:
-                self.queue.add_at(key, now)
+                self.queue.add(key)  # It stays ahead of the keys that the next events add.
             else:
                 yield from self.work_on(key, now, user_agent)
 

@@ -33,6 +33,28 @@ def test_two_roles_that_select_each_other_come_to_rest():
     assert first == second
 
 
+def test_each_role_keeps_its_turn_while_others_are_written():
+    synced = []
+
+    def reconcile(view, memory, key, now):
+        synced.append(key)
+        return ROLE_AGGREGATION.reconcile(view, memory, key, now)
+
+    bench = Bench(ROLE_AGGREGATION._replace(reconcile=reconcile))
+    for name in "abcdefgh":
+        bench.send(
+            "POST",
+            CLUSTER_ROLES.everywhere,
+            {"metadata": {"name": name}, "aggregationRule": {"clusterRoleSelectors": [SELECTOR]}},
+        )
+    bench.settle()
+    synced.clear()
+    rule = {"apiGroups": [""], "resources": ["pods"], "verbs": ["get"]}
+    bench.send("POST", CLUSTER_ROLES.everywhere, {"metadata": {"name": "part", "labels": {"app": "web"}}, "rules": [rule]})
+    bench.settle()
+    assert max(map(synced.count, synced)) == 2
+
+
 def make_role(name, *verbs, **fields):
     return edit(make("ClusterRole", name, metadata=TEMPLATE["metadata"], rules=[{"verbs": [verb]} for verb in verbs]), **fields)
 
