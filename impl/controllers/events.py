@@ -1,6 +1,7 @@
 """The Events of the controllers of workloads and claims, with the reasons and messages of the real ones.
 
-They follow from what a step writes, so the controllers themselves know nothing of them, and run without them in simulations.
+They follow from what a step writes, or from the failure that it returns (Next.report). So the controllers can run without them,
+as they do in simulations.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class Write(NamedTuple):
 
 
 Describe = Callable[[Object, Write], Iterator[Report]]
-"""What a write of a step says about the object of its key."""
+"""What a write of a step says about the object of its key, which it gets as it was before that write."""
 
 
 def with_events(controller: Controller) -> Controller:
@@ -93,6 +94,7 @@ def _described(
             before = None if request.method == "POST" else written.get(place) or view.get(*place)
             written[place] = response.body
         yield from describe(subject, Write(resource, request, response, before))
+        subject = written.get((own, key), subject)
 
 
 # ---- workloads
@@ -138,7 +140,7 @@ def _of_job(job: Object, write: Write) -> Iterator[Report]:
     yield from _of_pods(job, write)
     if write.resource != JOBS:
         return
-    find_changed = partial(_find_changed_condition, write.before or job, json.loads(write.request.body))
+    find_changed = partial(_find_changed_condition, job, json.loads(write.request.body))
     # A suspension is reported before its status is written, and so even if that fails (syncJob).
     if suspension := find_changed("Suspended"):
         yield Report(job, suspension["reason"].removeprefix("Job"), suspension["message"])

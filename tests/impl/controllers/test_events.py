@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import pytest
 
+from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.reports import BURST
 from kubeproof.impl.controllers import all_controllers
+from kubeproof.impl.controllers.events import with_events
+from kubeproof.impl.controllers.job import JOB
+from kubeproof.impl.controllers.job_pods import FINALIZER
 from tests.impl.controllers.bench import PATHS, Bench, names, new_image, template, workload
+from tests.impl.syncs import SELECTOR, TEMPLATE, make, make_pod, sync
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 
@@ -68,6 +73,16 @@ def test_a_job_is_resumed_even_if_its_new_start_time_is_rejected(bench: Bench) -
     status = {"status": {"conditions": [{"type": "Suspended", "status": "False"}]}}
     bench.patch("Job", "once", status, "/status")
     assert "Resumed: Job resumed" in bench.events("Job")
+
+
+@pytest.mark.parametrize("accepted", [0, 1])
+def test_a_suspension_is_reported_once_whichever_write_fails(accepted: int) -> None:
+    spec = {"suspend": True, "parallelism": 1, "backoffLimit": 6, "selector": SELECTOR, "template": TEMPLATE}
+    job = make("Job", spec=spec | {"completions": 2})
+    pod = make_pod(state="succeeded", owner=job, metadata={"finalizers": [FINALIZER]})
+    first = Response(200, sync(JOB, job, pod).select("PUT")[0])
+    done = sync(with_events(JOB), job, pod, fails={"PUT": [*[first] * accepted, 403]})
+    assert (len(done.select("PUT")), done.reasons) == (accepted + 1, ["Suspended"])
 
 
 @pytest.mark.parametrize(("name", "reason"), [("", "FailedBinding"), ("fast", "ProvisioningFailed")])
