@@ -53,9 +53,8 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
 - If two pods have the same ordinal, such as `web-1` and `web-01`, a StatefulSet observes only one of them. A real write that
   differs for that reason is undecided, and in `conform` so are the rules about that StatefulSet.
 - The annotation `deprecated.deployment.rollback.to` causes no Event.
-- HPAs ignore metric selectors, and do not notice pods that different targets share. There is no metrics API, so a sample has no
-  age, and the CPU usage of a pod counts as soon as that is ready. In a trace, a condition that reports a failed read is
-  undecided, for HPAs and for namespaces.
+- HPAs ignore metric selectors. There is no metrics API, so a sample has no age, and the CPU usage of a pod counts as soon as that
+  is ready. In a trace, a condition that reports a failed read is undecided, for HPAs and for namespaces.
 - The hints of `topology-mode: Auto` follow the current CPUs of the nodes. Kubernetes counts these CPUs only when a node joins,
   leaves, moves or changes its readiness. So in a trace, a difference in hints is undecided.
 - The annotation `last-change-trigger-time` is neither computed nor compared.
