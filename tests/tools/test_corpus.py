@@ -37,7 +37,7 @@ from tools.corpus.material import MATERIALS, RELEASE, get_key
 from tools.corpus.patches import make_creation
 from tools.corpus.placing import Placing
 from tools.corpus.reads import Reads
-from tools.corpus.recording import read_version, record_twice, spins_as_released
+from tools.corpus.recording import compare_all, read_version, record_twice, spins_as_released
 from tools.corpus.selection import reduce_trial
 from tools.corpus.slots import locate
 
@@ -131,6 +131,12 @@ def test_only_a_spin_that_kubernetes_shares_is_excused(plant, reference_does, is
     if reference_does != "rest":
         plant(reconcile=toggle if reference_does == "spin" else None)
     assert spins_as_released(case, lambda _: [recording], RELEASE) == (reference_does == "spin" and is_throttled)
+
+
+def test_a_throttled_recording_does_not_agree():
+    fair = record(make_case("roles", [Create(SUM)]))
+    comparison = compare_all({"fair": [fair, fair], "throttled": [fair, Throttled(*structs.astuple(fair))]}, RELEASE)
+    assert (comparison.agreeing, comparison.dropped) == ([fair], ["throttled"])
 
 
 def test_a_reduced_case_keeps_its_goal_and_nothing_else():

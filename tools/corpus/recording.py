@@ -84,6 +84,8 @@ def compare_all(recordings: dict[str, list[Recording]], release: Release) -> Com
             comparison.dropped.append(name)
         elif differences[0]:
             comparison.differing.append((differences[0], copies))
+        elif any(isinstance(copy, Throttled) for copy in copies):  # The limit may have stopped a spin at the right state.
+            comparison.dropped.append(name)
         else:
             comparison.agreeing.append(copies[0])
     return comparison
