@@ -7,6 +7,7 @@ from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET, Served, identify_actor
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
 from kubeproof.impl.release import Release
 
 COMPLETE = Settings(is_complete=True)
@@ -34,7 +35,11 @@ class _Journaled(Execution):
 @cache
 def record_script(name, release=Release.V1_34):
     """Return the calls of a script without faults. They are shared, so they must not be changed."""
-    return record_calls(SCRIPTS[name](), release)
+    script = SCRIPTS[name]()
+    # In Kubernetes, the monitor of nodes and the taints of their conditions are one controller, which owes the writes of both.
+    if any("nodes" in controller.starts for controller in script.controllers) and NODE_CONDITIONS not in script.controllers:
+        script = script._replace(controllers=[*script.controllers, NODE_CONDITIONS])
+    return record_calls(script, release)
 
 
 def record_calls(script, release=Release.V1_34):
