@@ -11,19 +11,22 @@ from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writ
 from kubeproof.conformance.systems.kubernetes.explain.omissions import find_omissions
 from kubeproof.conformance.systems.kubernetes.explain.store import Store
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.explain.subjects.periodic import AUTOSCALER
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, nth_pod, pod, report, workload
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Script, Wait, create, delete, patch
-from kubeproof.impl.client.requests import DAEMON_SETS, ENDPOINTS, JOBS, NODES, PODS, SERVICES
+from kubeproof.impl.client.requests import AUTOSCALERS, DAEMON_SETS, ENDPOINTS, JOBS, NODES, PODS, REPLICA_SETS, SERVICES
 from kubeproof.impl.cloud import Cloud, cloud_controllers
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 from kubeproof.impl.controllers import Options, all_controllers
+from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING, reconcile
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.legacy_tokens import CLEANER
+from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.explain.scripted_calls import COMPLETE, record_calls, record_script
@@ -137,6 +140,16 @@ def test_a_journal_lacks_nothing():
     versions = [version for key in store.list_keys(PODS) for version in store.list_versions(PODS, key)]
     assert any(version.value is None for version in versions)
     assert {version.lack for version in versions} == {""}
+
+
+def test_only_another_autoscaler_explains_an_ambiguous_selector():
+    spec = {"scaleTargetRef": {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}, "maxReplicas": 3}
+    setup = [ACCOUNT, workload(REPLICA_SETS, replicas=1)]
+    actions = [create(AUTOSCALERS, "web", spec=spec), create(AUTOSCALERS, "rival", spec=spec), Wait(20)]
+    calls = record_calls(Script((), setup, actions, [replica_set(AS_RELEASED), autoscaler(Options())]))
+    assert any("AmbiguousSelector" in str(call.body) for call in calls if call.key.name == "web")
+    assert explain(AUTOSCALER, calls).deviations == []
+    assert explain(AUTOSCALER, [call for call in calls if call.key.name != "rival"]).deviations
 
 
 @pytest.mark.parametrize("release", sample([SUPPORTED[0], SUPPORTED[-1]], quick=[SUPPORTED[-1]]))
