@@ -61,6 +61,10 @@ tests/conformance/systems/kubernetes/scripted/released_requests.tsv marks the re
 - An Endpoints object lists its ports by name and its subsets by address, whereas Kubernetes orders them by a hash. So if it has
   several subsets and over 1,000 addresses, a difference is undecided. In `conform`, so are endpoints that lag in a terminating
   namespace.
+- An HPA is synced as soon as it is created or edited. Kubernetes waits for the next period. A number of replicas that an Object
+  or External metric proposes does not overflow.
+- The node controller has two races that the reference always decides in one way. Kubernetes may taint a node in the pass that
+  finds its zone partially disrupted, and at its start it may mark the pods of a node that is already unready.
 - A node never gets a second range of pod addresses. In a trace, a write that depends on one is undecided.
 - There are no Events about nodes, Services or volume attachments.
 - The removal of unused legacy tokens is compared in traces, but does not happen in a cluster that `serve` runs.
