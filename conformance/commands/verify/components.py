@@ -176,7 +176,7 @@ COMPONENTS = (
         source="controllers/garbage_collector.py",
         specifications="ownership",
         failover="scripted-propagation",
-        comparison=f"{RECORDED}gc-*",
+        comparison=f"{REAL}corpus/collector.*",
         controllers="generic-garbage-collector",
     ),
     Component(

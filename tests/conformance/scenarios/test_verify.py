@@ -56,7 +56,14 @@ def test_missing_recordings_are_no_pass(tmp_path: Path) -> None:
 
 
 def test_each_component_has_recordings_and_they_stay_small() -> None:
-    assert {path.parent.name for path in REAL.glob("*/*.gz")} == {"apiserver", "controllers", "etcd", "raft", "scheduler"}
+    assert {path.parent.name for path in REAL.glob("*/*.gz")} == {
+        "apiserver",
+        "controllers",
+        "corpus",
+        "etcd",
+        "raft",
+        "scheduler",
+    }
     assert sum(path.stat().st_size for path in REAL.glob("*/*.gz")) < 5_000_000
 
 
