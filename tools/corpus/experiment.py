@@ -89,8 +89,7 @@ class Experiment(ReferenceRun):
         never end, and all cases that share that scheduler would be lost. Nor is there one if the refused writes of the node
         controller, which has no backoff, reach the limit of a step.
         """
-        is_restless = self._is_flooded or any(count >= FAILED_EVICTIONS_MAX for count in self._refusals.values())
-        return None if is_restless else Trial(self.case, self._observations, self._goals)
+        return None if self._is_flooded else Trial(self.case, self._observations, self._goals)
 
     def begin(self) -> None:
         """Start the next step."""
@@ -157,6 +156,7 @@ class Experiment(ReferenceRun):
                 self.effects.append(Write(what, self.time - self._active_at, is_refused=True))
                 if self.session.family.has_scheduler:
                     self._refusals[self.time, request.path] += 1
+                    self._is_flooded = self._refusals[self.time, request.path] == FAILED_EVICTIONS_MAX
                 elif NODE_LIFECYCLE in self.session.family.components and self.writes.count(what) == WRITES_MAX:
                     self._is_flooded = True
         return response

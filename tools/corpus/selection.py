@@ -69,7 +69,7 @@ def reduce_all(trials: Sequence[Trial], branches: Branches) -> list[Trial]:
             reduced = _await_timer(reduce_trial(trial, own, branches), branches)
             holders.update(reduced.goals.keys())
             done.append(reduced._replace(case=name_case(reduced.case)))
-    return done[::-1]
+    return [*{trial.case.name: trial for trial in reversed(done)}.values()]  # Two may have been reduced to the same case.
 
 
 def reduce_trial(trial: Trial, goals: Collection[Goal], branches: Branches) -> Trial:
