@@ -144,7 +144,7 @@ class Experiment(ReferenceRun):
     def serve(self, request: Request) -> Response:
         """Answer a request of a component, and note its effect."""
         if self._is_flooded and request.method != "GET":
-            return Response(FORBIDDEN, {})
+            return Response(FORBIDDEN, {"message": "refused"})
         revision, count = self.store.store.revision, len(self.writes)
         response = super().serve(request)
         if len(self.writes) > count:
