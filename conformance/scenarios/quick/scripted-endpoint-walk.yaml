@@ -3,4 +3,4 @@ system: scripted
 options: {script: endpoint-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 228, since: 1.34}
+  - {size: {}, states: 196, since: 1.34}

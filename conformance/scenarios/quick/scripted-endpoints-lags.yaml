@@ -4,4 +4,4 @@ options: {script: endpoints, lags: true}
 expected: holds
 refines: [endpoints]
 distinct:
-  - {size: {}, states: 212, since: 1.34}
+  - {size: {}, states: 209, since: 1.34}

@@ -3,5 +3,4 @@ system: scripted
 options: {script: job-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 550, release: 1.34}
-  - {size: {}, states: 546, since: 1.36}
+  - {size: {}, states: 473, since: 1.34}

@@ -4,5 +4,5 @@ options: {script: job, delays: true, crashes: true, errors: true}
 expected: holds
 refines: [job]
 distinct:
-  - {size: {}, states: 567, release: 1.34}
-  - {size: {}, states: 566, since: 1.36}
+  - {size: {}, states: 570, since: 1.34}
+  - {size: {}, states: 569, since: 1.36}

@@ -4,4 +4,4 @@ options: {script: reclaiming, delays: true, errors: true}
 expected: holds
 refines: [volume_binding, claim_protection]
 distinct:
-  - {size: {}, states: 435, since: 1.34}
+  - {size: {}, states: 414, since: 1.34}

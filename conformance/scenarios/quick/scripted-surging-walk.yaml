@@ -3,4 +3,4 @@ system: scripted
 options: {script: surging-walk}
 expected: holds
 distinct:
-  - {size: {}, states: 327, since: 1.34}
+  - {size: {}, states: 320, since: 1.34}

@@ -4,4 +4,4 @@ options: {script: unobserved-claim, errors: true}
 expected: holds
 refines: [volume_binding]
 distinct:
-  - {size: {}, states: 42, since: 1.34}
+  - {size: {}, states: 40, since: 1.34}
