@@ -3,4 +3,5 @@ system: scripted
 options: {script: limits}
 expected: holds
 distinct:
-  - {size: {}, states: 16, since: 1.34}
+  - {size: {}, states: 17, since: 1.34}
+  - {size: {}, states: 16, since: 1.36}

@@ -278,7 +278,7 @@ class Execution(Processes):
         match action:
             case Send():
                 for make in action.requests:
-                    self._send_as_user(make(self.history.objects), is_forbidden=action.is_forbidden)
+                    self._send_as_user(make(self.history.objects), is_forbidden=action.must_fail(self._script.release))
             case Interrupt():
                 self._rivals = [*map(action.rivals.get, range(max(action.rivals) + 1))]
                 self._act(action.request)

@@ -26,7 +26,7 @@ from kubeproof.impl.apiserver.webhook_calls import Call, Result
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.cloud import Cloud
-from kubeproof.impl.release import DEFAULT_RELEASE, Release
+from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 from kubeproof.impl.scheduler.configuration import Configuration
@@ -54,6 +54,12 @@ class Send(Action):
     is_forbidden: bool = False
     unobserved: Collection[str] = ()
     """If it does race, the watches of these kinds are delayed from then on, until the cluster converges."""
+    forbidden_by: Behaviour | None = None
+    """If it is forbidden, a release without this behaviour may still accept it."""
+
+    def must_fail(self, release: Release) -> bool:
+        """Return whether a release must reject the requests."""
+        return self.is_forbidden and (self.forbidden_by is None or release.has(self.forbidden_by))
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,9 +211,9 @@ def racing(*sends: Send, unobserved: Collection[str] = ()) -> Send:
     return Send(together(*sends).requests, may_race=True, unobserved=unobserved)
 
 
-def forbidden(*sends: Send) -> Send:
+def forbidden(*sends: Send, by: Behaviour | None = None) -> Send:
     """Return requests that must not change anything: each must be rejected, unless it is a dry run."""
-    return Send(together(*sends).requests, is_forbidden=True)
+    return Send(together(*sends).requests, is_forbidden=True, forbidden_by=by)
 
 
 def as_user(name: str, *sends: Send) -> Send:

@@ -49,6 +49,7 @@ from kubeproof.impl.client.requests import (
     STORAGE_CLASSES,
     Resource,
 )
+from kubeproof.impl.release import Behaviour
 
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"
 RBAC = "rbac.authorization.k8s.io"
@@ -114,10 +115,11 @@ def limits() -> Script:
         grow("expandable", "4Gi"),
         grow("fixed", "2Gi"),
         grow("plain", "2Gi"),
-        *(_resize("on-a", "1500m"), _resize("on-b", "1500m"), _resize("on-c", "600m")),
+        _resize("on-c", "600m"),
         *(create(PRIORITY_CLASSES, "second", value=20, globalDefault=True), pod("modest", containers=[right], priority=0)),
     ]
-    return _make_script(setup, forbidden(*refused))
+    beyond_nodes = forbidden(_resize("on-a", "1500m"), _resize("on-b", "1500m"), by=Behaviour.POD_CHANGES_CHECKED_WITH_NODE)
+    return _make_script(setup, forbidden(*refused), beyond_nodes)
 
 
 def full_quotas() -> Script:
