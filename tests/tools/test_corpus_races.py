@@ -165,3 +165,40 @@ def test_another_case_makes_the_scheduler_count_volumes_again():
     first = [node, make("scheduler-volumes", "CSINode", spec={"drivers": [full]}), volume, claim, pod]
     assert list_steady("scheduler-volumes", first, [Delete("Pod", "c")]) == [True, True]
     assert list_steady("scheduler-volumes", first, [Delete("CSINode", "zzns-n1")]) == [True, False]
+
+
+def test_a_starting_binder_may_look_at_a_claim_before_or_after_a_new_volume():
+    _class, available, claim = start("volumes")
+    assert list_steady("volumes", [available, claim]) == [True]
+    assert list_steady("volumes", [make("volumes", "PersistentVolume", status=None), claim]) == [False]
+
+
+def test_the_nodes_of_other_cases_change_the_message_for_a_rejected_pod():
+    """Only a new message makes the scheduler write the condition, which then has the pod's new generation."""
+    cordoned, pod = make("scheduler", "Node", spec={"unschedulable": True}), make("scheduler", "Pod")
+    tolerating = Patch("Pod", pod.object["metadata"]["name"], {"spec": {"tolerations": [{"key": "a"}]}})
+    assert list_steady("scheduler", [cordoned, pod], []) == [True, True]
+    assert list_steady("scheduler", [cordoned, pod], [tolerating]) == [True, False]
+
+
+@pytest.mark.parametrize("lasts", [True, False])
+def test_another_case_makes_the_scheduler_repeat_a_refused_report(lasts):
+    cordoned, pod = make("scheduler", "Node", spec={"unschedulable": True}), make("scheduler", "Pod")
+    assert list_steady("scheduler", [Refuse("UPDATE.pods.status", lasts), cordoned, pod]) == [lasts]
+
+
+def test_other_cases_decide_the_order_of_rejected_pods():
+    """The node has room for one of the pods. A scheduler that starts takes them in the order of its list."""
+    node = make("scheduler", "Node", spec={"unschedulable": True}, status={"allocatable": {"cpu": "3"}})
+    containers = [{"name": "app", "image": "app:1", "resources": {"requests": {"cpu": "2"}}}]
+    pods = [make("scheduler", "Pod", name, spec={"containers": containers}) for name in "ab"]
+    opening = Patch("Node", "zzns-n1", {"spec": {"unschedulable": False}})
+    assert list_steady("scheduler", [node, *pods, opening]) == [True]
+    assert list_steady("scheduler", [node, *pods], [opening]) == [True, False]
+
+
+def test_the_bindings_of_two_pods_race_for_the_volume_of_their_claim():
+    node, _other, waiting, volume, claim, pod = start("scheduler-volumes", 1)
+    first = [Refuse("UPDATE.persistentvolumeclaims", lasts=True), node, waiting, volume, claim, pod]
+    assert list_steady("scheduler-volumes", first) == [True]
+    assert list_steady("scheduler-volumes", [*first, Create(merge_patched(pod.object, {"metadata": {"name": "e"}}))]) == [False]

@@ -45,11 +45,12 @@ USUAL = Circumstances()
 HOSTILE = Circumstances(Chance(1, is_slow=True), _shift_clock(61 * 60 + 0.9, startup_s=3, shortening_s=1), "other1", ContraryRun)
 """It changes everything at once, and so reveals most of what depends on chance."""
 FURTHER = tuple(
-    Circumstances(Chance(seed, is_slow=seed == 3), _shift_clock(seed * 3600, seed % 3, 0), f"other{seed}", run)
+    Circumstances(Chance(seed, is_slow=seed == 3), _shift_clock(seed * 3600, (seed + 1) % 3, 0), f"other{seed}", run)
     for seed, run in enumerate((ContraryRun, ReferenceRun, ReferenceRun, ReferenceRun), 2)
 )
 """Each further run halves the chance that a tie of two stays hidden. The first is only contrary and the second only slow, since
-components that react to each action by itself have fewer races."""
+components that react to each action by itself have fewer races. The first has no delay at the start, since that would hide a
+write that comes too early."""
 
 
 def count_steady_steps(trial: Trial, others: Sequence[Circumstances]) -> int:

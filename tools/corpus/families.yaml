@@ -64,6 +64,8 @@ parts:
     kind: PersistentVolume
     metadata: {name: zzns-v1}
     spec: {<<: *volume-spec, csi: {driver: example.com, volumeHandle: zzns-v1}}
+  # The binder gives a claim only an available volume, and whether it has marked a new one by then is a race.
+  - &available {<<: *volume, status: {phase: Available}}
   - &uses-claim [{name: data, persistentVolumeClaim: {claimName: data}}]
   - &uses-template [{name: scratch, ephemeral: {volumeClaimTemplate: {spec: *claim-spec}}}]
   - &config-map {kind: ConfigMap, metadata: {name: a}}
@@ -223,8 +225,8 @@ families:
     cases: 100
     files: [controllers/volume*, controllers/ephemeral_volume]
     starts:
-      - [*class, *volume, *claim]
-      - [*class, *volume, *claim, {<<: *pod, spec: {containers: *containers, nodeName: zzns-n1, volumes: *uses-claim}}]
+      - [*class, *available, *claim]
+      - [*class, *available, *claim, {<<: *pod, spec: {containers: *containers, nodeName: zzns-n1, volumes: *uses-claim}}]
       - [*class, {<<: *pod, spec: {containers: *containers, volumes: *uses-template}}]
     later:
       - {kind: PersistentVolume, metadata: {name: zzns-v2}, spec: {<<: *volume-spec, local: {path: /zzns}, nodeAffinity: &on-node-2 {
@@ -409,12 +411,12 @@ families:
       - scheduler/reservations
       - scheduler/scheduler
     starts:
-      - [*node-1, *node-2, *class, *volume, *claim, &mounting {<<: *pod, spec: {<<: *wants, volumes: *uses-claim}}]
+      - [*node-1, *node-2, *class, *available, *claim, &mounting {<<: *pod, spec: {<<: *wants, volumes: *uses-claim}}]
       - [*node-1, *node-2, &waiting {<<: *class, volumeBindingMode: WaitForFirstConsumer}, *volume, *claim, *mounting]
       - [*node-1, *node-2, *waiting, *claim, *mounting]
       - - *node-1
         - {kind: CSINode, metadata: {name: zzns-n1}, spec: {drivers: [{name: example.com, nodeID: n1, allocatable: {count: 1}}]}}
-        - *volume
+        - *available
         - *claim
         - *mounting
       # In each of the following, another filter rejects the pod. Their claims are bound already, or they wait for the pod.

@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, cast
 
-from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Observation
+from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS
 from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family, get_path
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, owners, uid
@@ -18,10 +18,10 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.controller import Change, Controller, Keys, Step, Watched
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Requests
-from kubeproof.impl.client.requests import NODES, POD_DISRUPTION_BUDGETS, PODS, Object, create, delete_by_name
+from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS, Object, create, get, merge
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.client.workers import Workers
-from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, get_flag_name
 from kubeproof.impl.controllers import endpoint_slice_mirroring as mirroring
 from kubeproof.impl.controllers.adoption import labels_of
 from kubeproof.impl.controllers.bugs import AS_RELEASED
@@ -35,35 +35,44 @@ from kubeproof.impl.controllers.kinds import kind_of
 from kubeproof.impl.controllers.node_lifecycle import TAINT_PERIOD_S, Memory
 from kubeproof.impl.controllers.zones import EXCLUDED, NEW, NORMAL, Zone, zone_of
 from kubeproof.impl.release import Release
+from kubeproof.impl.scheduler.configuration import DEFAULT_PROFILE, Configuration
+from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins.priority_sort import PrioritySort
+from kubeproof.impl.scheduler.process import SchedulerProcess
 from tools.corpus.isolation import DOMAINS
 
 FOREIGN = "-witness"
-"""A session does not observe the node whose name ends so."""
+"""A session does not observe the nodes whose names have this after its namespace."""
+BINDER = "persistentvolume-binder-controller"
 ROOMY = {"allocatable": {"cpu": "64", "memory": "256Gi", "pods": "110"}}
 
 
 class ContraryRun(ReferenceRun):
-    """Controllers, their keys and their ties have the reverse order. The scheduler precedes them, and sees a foreign node."""
+    """Controllers, their keys and their ties have the reverse order. The scheduler precedes them, and sees foreign nodes."""
 
     _manager: ControllerManager | None = None
+    _foreign_nodes = 0
 
     def begin(self) -> None:
         """Start the next step."""
         super().begin()
         if self._step == 0 and self.session.family.has_scheduler:
-            self._replace_foreign_node()
+            # Taints are filtered before the selector of nodes. So this one makes each pod wait for new nodes and tolerations.
+            self._add_foreign_node({"key": "foreign", "effect": "NoSchedule"})
         # In a cold step, the recorder starts the scheduler after the controllers. In any other, it may be the faster one.
         if self._step not in COLD_STEPS and (manager := self._manager):
             self._processes.stop(CONTROLLER_MANAGER)
             self._processes.start(CONTROLLER_MANAGER, lambda *_: manager)
 
-    def finish(self) -> Observation:
-        """Let the rest of the step pass. Raises Unrest."""
+    def _pass_time(self) -> None:
         if self._step not in COLD_STEPS:
             self._disturb_scheduler()
-        return super().finish()
+        super()._pass_time()
+        self._disturb_scheduler()  # The next step of another case begins before this one is observed.
 
     def _start_components(self) -> None:
+        if BINDER in self.session.family.components:
+            self._overtake_claim_worker()
         super()._start_components()
         if self.session.family.controllers:
             self._processes.start(CONTROLLER_MANAGER, self._make_manager)
@@ -73,19 +82,58 @@ class ContraryRun(ReferenceRun):
         self._manager = _ContraryManager(_find_contrary(self.session.family), handle, notify, self._release)
         return self._manager
 
+    def _make_scheduler(self, handle: Handle, notify: Callable[[], None]) -> SchedulerProcess:
+        """Odd seeds take the last of equal nodes and even ones the first, so that two runs reveal every tie."""
+        profile = DEFAULT_PROFILE._replace(queue_sort=(_ContrarySort(),), release=self._release)
+        # Two bindings that write one volume conflict only if the second pod is decided before the first write is observed.
+        configuration = Configuration((profile,), is_concurrent=True)
+        return SchedulerProcess(max if self._chance.seed % 2 else min, handle, notify, configuration)
+
+    def _overtake_claim_worker(self) -> None:
+        """Let the other controllers and the binder's worker for volumes precede its worker for claims.
+
+        A claim then gets a new volume at once. Usually that volume is not available yet, and the claim waits for a resync.
+        """
+        others = [each for each in _find_contrary(self.session.family) if get_flag_name(each) != BINDER]
+        self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, others, release=self._release))
+        self._processes.converge()
+        for volume in self.handle(get(PERSISTENT_VOLUMES.path(""))).body["items"]:
+            if "claimRef" not in volume["spec"]:
+                self.serve(merge(f"{PERSISTENT_VOLUMES.path(*key_of(volume))}/status", {"status": {"phase": "Available"}}))
+
     def _disturb_scheduler(self) -> None:
-        """Let another case add a node once the scheduler has decided. It then retries the pods that it has rejected."""
+        """Let another case add a node once the scheduler has decided.
+
+        It then retries the pods that it has rejected. Its message counts the nodes, so it also writes their conditions anew.
+        """
         if self.session.family.has_scheduler:
             self._processes.converge(syncs=True)
-            self._replace_foreign_node()
+            self._add_foreign_node()
+            self._processes.converge(syncs=True)
 
-    def _replace_foreign_node(self) -> None:
+    def _add_foreign_node(self, *taints: Object) -> None:
         """A pod that the limits of volumes have rejected waits for a CSINode, and not for a Node."""
-        metadata = {"name": self.session.namespace + FOREIGN, "labels": dict.fromkeys(DOMAINS, "foreign")}
-        for kind, parts in (("Node", {"status": ROOMY}), ("CSINode", {"spec": {"drivers": []}})):
+        self._foreign_nodes += 1
+        metadata = {
+            "name": f"{self.session.namespace}{FOREIGN}{self._foreign_nodes}",
+            "labels": dict.fromkeys(DOMAINS, "foreign"),
+        }
+        for kind, parts in (("Node", {"spec": {"taints": taints}, "status": ROOMY}), ("CSINode", {"spec": {"drivers": []}})):
             if kind in self.session.family.kinds:
-                self.handle(delete_by_name(get_path(kind, "", self.session.namespace + FOREIGN)))
                 self.handle(create(get_path(kind, ""), {"metadata": metadata} | parts))
+
+
+class _ContrarySort(PrioritySort):
+    """Rejected pods of one priority wait in the order of their last attempts, which the events of other cases decide."""
+
+    def __init__(self) -> None:
+        self._numbers: dict[str, int] = {}
+
+    def queue_sort(self, pod: PodInfo) -> Any:
+        """Pods that return to the queue are in the reverse order of their first arrival, and ahead of new ones."""
+        number = self._numbers.get(pod.uid, 0)
+        self._numbers.setdefault(pod.uid, len(self._numbers) + 1)
+        return super().queue_sort(pod), -number
 
 
 class _ContraryManager(ControllerManager):

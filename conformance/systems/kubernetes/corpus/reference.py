@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
-from math import inf
+from math import floor, inf
 from random import Random
 from typing import NamedTuple
 
@@ -44,7 +44,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.manager import ControllerManager
-from kubeproof.impl.client.process import Unrest
+from kubeproof.impl.client.process import Handle, Unrest
 from kubeproof.impl.client.requests import NAMESPACES, NODES, collection_of, create
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import attach_detach
@@ -61,8 +61,6 @@ FIRST_SECOND = 4
 USUAL_CLOCK = tuple(
     Moments(start, start + STEP_S - 0.5) for start in (BEGIN + FIRST_SECOND + STEP_S * step for step in range(STEPS_MAX))
 )
-SCHEDULER_LOOK_S = 2.5
-"""The scheduler has no timer that it could tell, so it is woken so often."""
 SLOW_REQUEST_S, SLOW_REQUESTS_S = 1, 4
 WRITES_MAX = 300
 """A step may have so many writes of one sort. They are counted by sort, since each retry of a namespace has dozens of sorts."""
@@ -184,6 +182,10 @@ class ReferenceRun(Alone):
 
     def finish(self) -> Observation:
         """Let the rest of the step pass. Raises Unrest."""
+        self._pass_time()
+        return self.session.observe()
+
+    def _pass_time(self) -> None:
         moments, has_scheduler = self._clock[self._step], self.session.family.has_scheduler
         if self._step in COLD_STEPS:
             self._time = max(self._time, moments.up or 0)
@@ -192,11 +194,12 @@ class ReferenceRun(Alone):
         recovery = (moments.recovery or self._time + REFUSAL_S) if is_brief else inf
         while True:
             self._processes.converge(syncs=has_scheduler)
-            due = min(self._processes.next_time(), self._time + SCHEDULER_LOOK_S if has_scheduler else inf)
+            # The scheduler tells no timer. It ends backoffs at each full second, and a later look would delay all further ones.
+            due = min(self._processes.next_time(), floor(self._time) + 1 if has_scheduler else inf)
             if is_brief and min(due, moments.end) >= min(recovery, moments.end):
                 self.session.refusal = None
             if due > moments.end:
-                return self.session.observe()
+                return
             self._time = max(self._time + 0.001, due)
 
     def after_write(self, events: Sequence[Event]) -> None:
@@ -211,9 +214,10 @@ class ReferenceRun(Alone):
             controllers = find_controllers(family, is_reversed=self._chance.seed % 3 > 0)
             self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, controllers, release=self._release))
         if family.has_scheduler:
-            configuration = Configuration().with_release(self._release)
-            choose = Random(self._chance.seed).choice
-            self._processes.start(SCHEDULER, partial(SchedulerProcess, choose, configuration=configuration))
+            self._processes.start(SCHEDULER, self._make_scheduler)
+
+    def _make_scheduler(self, handle: Handle, notify: Callable[[], None]) -> SchedulerProcess:
+        return SchedulerProcess(Random(self._chance.seed).choice, handle, notify, Configuration().with_release(self._release))
 
     def serve(self, request: Request) -> Response:
         """Answer a request of a component."""

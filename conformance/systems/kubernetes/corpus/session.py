@@ -99,7 +99,7 @@ class Session:
 
     def note(self, kind: str, value: Object, now: float, *, is_gone: bool) -> None:
         """Take a write to an object of the case, as a watch reports it."""
-        if kind not in self.family.kinds or value["metadata"]["name"] == self._witness:
+        if kind not in self.family.kinds or value["metadata"]["name"].startswith(self._witness):
             return
         uid = value["metadata"]["uid"]
         known = self._objects.pop(uid, None)
