@@ -29,7 +29,7 @@ from tools.corpus.__main__ import _parse_options
 from tools.corpus.branches import ROOT, Branches
 from tools.corpus.chance import FURTHER, HOSTILE, count_steady_steps
 from tools.corpus.experiment import repeat
-from tools.corpus.generation import generate
+from tools.corpus.generation import Budget, generate
 from tools.corpus.goals import REFUSAL, TIMER
 from tools.corpus.isolation import is_apart
 from tools.corpus.loop import Loop
@@ -112,9 +112,16 @@ def test_generated_cases_reveal_a_planted_mistake(generated, plant, is_missed):
     assert count_differences() > 0
 
 
+def test_a_search_keeps_the_goals_of_the_inherited_cases():
+    overdue = make_case("job", [Create(merge_patched(JOB, {"spec": {"activeDeadlineSeconds": 22}}))], [])
+    deadline = TIMER, "DELETE.pods", 4
+    assert deadline not in generate("job", 1, Branches(), Budget(candidates=1)).goals
+    assert deadline in generate("job", 1, Branches(), Budget(candidates=1), [overdue]).goals
+
+
 def test_a_planted_crash_is_found_and_reduced(plant):
     plant(watches=miss_changes(lambda change: not change.value["metadata"]["labels"]["zzns"]))
-    crashes = generate("roles", 1, Branches(), candidates=25, count=1).crashes
+    crashes = generate("roles", 1, Branches(), Budget(candidates=25, cases=1)).crashes
     assert sum(map(len, crashes["KeyError in test_corpus.py, <lambda>"].steps)) <= 2
 
 

@@ -1,8 +1,8 @@
 """Generates cases for families of the corpus, records them on the programs of the PATH, and compares the reference with that.
 
 steps:
-  renew     generate, record and compare. The cases that agree replace the family's corpus
-  try       the same, but the corpus stays as it is
+  renew     generate from the family's corpus, record and compare. The cases that agree replace that corpus
+  try       the same with fresh cases only, and the corpus stays as it is
   generate  only write the cases, which needs no program
   record    renew the corpus with the cases that were generated last
   recheck   compare the saved differing cases again. Those that agree now join the corpus
@@ -41,6 +41,7 @@ def main() -> int:
     from kubeproof.conformance.conform.corpus.recorder import record_cases
     from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.run.verdict import InvalidInput
+    from tools.corpus.generation import Budget
     from tools.corpus.loop import Loop
     from tools.corpus.material import MATERIALS
     from tools.corpus.recording import read_version, record_twice
@@ -52,14 +53,15 @@ def main() -> int:
     loops = [Loop(family, options.folder, branches) for family in families]
     if options.step == "recheck":
         return _decide([loop.compare_again() for loop in loops])
+    budget = Budget(options.candidates, options.cases)
     if options.step == "generate":
-        return _decide([loop.generate(options.seed, options.candidates, options.cases) for loop in loops])
+        return _decide([loop.generate(options.seed, budget, inherits=True) for loop in loops])
     results = []
     try:
         version = read_version()
         if options.step != "record":
             for loop in loops:
-                loop.generate(options.seed, options.candidates, options.cases)
+                loop.generate(options.seed, budget, inherits=options.step == "renew")
         cases = {loop: loop.read_cases() for loop in loops}
         record = partial(record_cases, programs=Programs(), limits=Limits())
         recordings = record_twice([case for some in cases.values() for case in some], record)

@@ -18,6 +18,11 @@ Steps = Sequence[Sequence[Action]]
 ALTERNATIVES_MAX = 6
 
 
+def copy_steps(steps: Steps) -> Draft:
+    """Return a draft that has exactly these actions."""
+    return [[[[action]] for action in actions] for actions in steps]
+
+
 class Drafts:
     """Plans with the moves of one experiment. The `focus` is the step of a parent in which something rare has happened."""
 
@@ -51,9 +56,9 @@ class Drafts:
     def _copy(self, steps: Steps) -> Draft:
         """Repeat some steps. Sometimes actions are omitted, or else all descendants would inherit the needless ones."""
         share = self._random.choice((1, 1, 0.75))
-        return [
-            [[[action]] for action in actions if step == 0 or self._random.random() < share] for step, actions in enumerate(steps)
-        ]
+        return copy_steps(
+            [[action for action in actions if step == 0 or self._random.random() < share] for step, actions in enumerate(steps)]
+        )
 
     def _edit_creations(self, steps: Steps) -> Draft:
         """Edit one or two objects before their creation, since many fields cannot be changed later."""

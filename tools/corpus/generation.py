@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
@@ -23,11 +23,18 @@ class Generated(NamedTuple):
     crashes: dict[str, Case]
 
 
-def generate(family: str, seed: int, branches: Branches, candidates: int | None = None, count: int | None = None) -> Generated:
-    """Return at most `count` cases. By default, the size of the family decides both numbers."""
+class Budget(NamedTuple):
+    """How many candidates are tried, and how many cases are chosen at most. By default, the size of the family decides."""
+
+    candidates: int | None = None
+    cases: int | None = None
+
+
+def generate(family: str, seed: int, branches: Branches, budget: Budget, inherited: Sequence[Case] = ()) -> Generated:
+    """Return the best cases of a search that starts from the inherited ones."""
     search = Search(family, seed, branches)
-    search.run(candidates or CANDIDATES_PER_CASE * MATERIALS[family].cases)
-    trials = reduce_all(choose(search.kept, count or MATERIALS[family].cases), branches)
+    search.run(budget.candidates or CANDIDATES_PER_CASE * MATERIALS[family].cases, inherited)
+    trials = reduce_all(choose(search.kept, budget.cases or MATERIALS[family].cases), branches)
     crashes = {text: reduce_crash(case, text, branches) for text, case in search.crashes.items()}
     return Generated([trial.case for trial in trials], {goal for trial in trials for goal in trial.goals}, crashes)
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
 from kubeproof.impl.release import Release
 from tools.corpus.branches import Branches
-from tools.corpus.generation import describe_coverage, generate, weigh_cases
+from tools.corpus.generation import Budget, describe_coverage, generate, weigh_cases
 from tools.corpus.recording import Comparison, Record, compare_all, describe_differences, spins_as_released
 
 DROPPED_SHARE_MAX = 0.25
@@ -34,9 +34,10 @@ class Loop:
             folder / name / f"{family}.jsonl" for name in ("cases", "crashes", "differing")
         )
 
-    def generate(self, seed: int, candidates: int | None, count: int | None) -> bool:
-        """Write new cases, and those on which the reference raises or spins."""
-        cases, goals, crashes = generate(self._family, seed, self._branches, candidates, count)
+    def generate(self, seed: int, budget: Budget, *, inherits: bool) -> bool:
+        """Write new cases, and those on which the reference raises or spins. The search may start from the shipped ones."""
+        _, shipped = (inherits and self._read_shipped()) or ("", [])
+        cases, goals, crashes = generate(self._family, seed, self._branches, budget, shipped)
         encoder = msgspec.json.Encoder(order="deterministic")
         _write(self._cases, encoder.encode_lines(cases))
         _write(self._crashes, encoder.encode_lines(crashes.values()))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from random import Random
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case
@@ -11,7 +12,7 @@ from tools.corpus.branches import Branches
 from tools.corpus.chance import HOSTILE, count_steady_steps, find_reversed_step
 from tools.corpus.choices import Choice, Choices
 from tools.corpus.crashes import Crash
-from tools.corpus.drafts import Draft, Drafts
+from tools.corpus.drafts import Draft, Drafts, copy_steps
 from tools.corpus.experiment import Experiment, Trial
 from tools.corpus.goals import OCCASION, OUTCOME, PAIR, REVERSAL, WEIGHTS, Goal, weigh
 from tools.corpus.material import MATERIALS
@@ -26,7 +27,7 @@ ACCEPTED_REWARD, GOAL_REWARD = 0.3, 2
 
 
 class Search:
-    """The search of one family. Its seed and the number of candidates determine the result."""
+    """The search of one family. Its seed, the inherited cases and the number of candidates determine the result."""
 
     def __init__(self, family: str, seed: int, branches: Branches) -> None:
         self.kept: list[Trial] = []
@@ -45,12 +46,13 @@ class Search:
         """How often each branch was reversed in vain."""
         self._writes: list[str] = []
 
-    def run(self, candidates: int) -> None:
-        """Try so many candidates."""
-        for number in range(candidates):
+    def run(self, candidates: int, inherited: Sequence[Case] = ()) -> None:
+        """Try the inherited cases as they are, and then so many new candidates."""
+        for number in range(len(inherited) + candidates):
             experiment = Experiment(self._family, self._branches)
             try:
-                choices = self._perform(experiment, self._plan(experiment))
+                draft = copy_steps(inherited[number].steps) if number < len(inherited) else self._plan(experiment)
+                choices = self._perform(experiment, draft)
             except Crash as crash:
                 known = self.crashes.get(str(crash), experiment.case)
                 self.crashes[str(crash)] = min(known, experiment.case, key=lambda case: len(encode(case)))
