@@ -17,7 +17,8 @@ pytestmark = pytest.mark.fast
 
 ANSWERS = [
     {"meta": {"server": "3.6.14", "operations": 4}},
-    *[{"i": at, "op": "Put", "req": {"key": "a"}, "resp": {"header": {"revision": at + 2}}} for at in range(4)],
+    # The check would end at a write with another revision, since the stores then differ.
+    *[{"i": at, "op": "Range", "req": {"key": "a"}, "resp": {"header": {"revision": 1}}} for at in range(4)],
 ]
 
 
