@@ -256,6 +256,7 @@ class _Worker:
         for position, key in enumerate(keys):
             if position and self.controller.is_serial:
                 self.queue.add(key)  # It stays ahead of the keys that the next events add.
+                self.queue.add_at(key, now)  # If no event comes, a caller waits for the next timer.
             else:
                 yield from self.work_on(key, now, user_agent)
 
