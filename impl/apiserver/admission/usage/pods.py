@@ -56,7 +56,7 @@ class PodUsage(ObjectUsage):
             case "Terminating":
                 found = _is_terminating(value)
             case "BestEffort":
-                found = (value["status"].get("qosClass") or quality_of_service(spec)) == "BestEffort"
+                found = (value.get("status", {}).get("qosClass") or quality_of_service(spec)) == "BestEffort"
             case "PriorityClass":
                 return selects(scope, spec.get("priorityClassName") or None)
             case "CrossNamespacePodAffinity":
