@@ -12,6 +12,7 @@ writes late (`lags`), and the replays of real traces. Of the costly checks, it h
 
 from __future__ import annotations
 
+import fnmatch
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from pathlib import Path
@@ -54,7 +55,7 @@ def _list_cheap_checks(part: Part, known: Collection[str]) -> Iterator[str]:
         )
     yield from (name for name in known if _is_cheap_script(name) and part in find_parts_of_scenario(get_subject(name)))
     replays = [name for name in known if name.startswith("check/") and _find_part_of_replay(name) is part]
-    if part.recordings and not replays:
+    if not all(fnmatch.filter(known, f"check/{pattern}") for pattern in part.recordings):
         raise InvalidInput(str(checks.REAL), None, f"the recordings of the part {part.id} are missing: install kubeproof again")
     yield from replays
 
