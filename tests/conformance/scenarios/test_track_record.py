@@ -108,6 +108,7 @@ NOT_REFUSED = {
     "etcd-read-index-id-reused": WHOLE,
     "etcd-two-snapshots": DIES,
     "lease-lock-no-fencing": "its leases are as they should be; that clients have stopped is promised nowhere",
+    "node-abandoned-eviction": LIVENESS,
     "pysyncobj-commit-index-falls": OTHERS,
     "pysyncobj-committed-entry-overwritten": OTHERS,
     "pysyncobj-match-index-falls": OTHERS,

@@ -107,10 +107,10 @@ def test_a_stale_release_is_a_hazard_and_the_checks_change_no_run(tmp_path: Path
     out = tmp_path / "run.ndjson"
     result = simulate("cluster", nodes=2, seed=20, faults=["pause"], out=str(out))
     assert result.verdict is Verdict.HOLDS
-    assert "has released the Lease of its successor, a known bug of client-go: line 530: kube-scheduler-2" in result.message
+    assert "has released the Lease of its successor, a known bug of client-go: line 537: kube-scheduler-2" in result.message
     assert result.details["not_judged"]["release_only_own"].startswith("not kept")
     assert {"end_to_end", "linearizable", "watch_reliable", "write_applied_once"} <= result.details["properties"].keys()
-    assert sha256(out.read_bytes().partition(b"\n")[2]).hexdigest()[:16] == "5ca16ab4586a1eb3"
+    assert sha256(out.read_bytes().partition(b"\n")[2]).hexdigest()[:16] == "9c6c17e62ccda828"
 
 
 @pytest.mark.parametrize("fault", sample(["crash", "pause", "partition", "machine_crash"], quick=["crash"]))
