@@ -134,7 +134,7 @@ rules:
     mistake: [cron_job.py, coming - now + SLACK_S, coming]
   cron_jobs_forget_ended_jobs:
     plan: [cron-job, 1, {create CronJob web: {spec: {<<: *cron, concurrencyPolicy: Forbid}}}, {wait: 3}, {delete Job $oldest: {}}]
-    mistake: [cron_job.py, "elif job or (", "elif True or ("]
+    mistake: [cron_job.py, 'if reference.get("uid") not in own and', if False and]
   autoscalers_reach_their_range:
     plan:
     - autoscaler

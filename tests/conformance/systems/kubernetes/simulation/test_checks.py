@@ -240,7 +240,7 @@ def test_a_removal_that_a_crashed_server_has_not_logged_is_in_doubt_only_without
     judged = []
     judge = CheckedCluster.judge
     monkeypatch.setattr(CheckedCluster, "judge", lambda checked, limits: judged.append(checked) or judge(checked, limits))
-    plan = make_cluster_plan(3, 2, 920056, ["quick_restart"], workload=("scripts",), release="1.36")
+    plan = make_cluster_plan(3, 2, 5, ["quick_restart"], workload=("scripts",), release="1.36")
     assert run_into(plan, Limits(), None, 20).verdict is Verdict.HOLDS
     [checked] = judged
     checked.writes[:] = [write._replace(process="") for write in checked.writes]
