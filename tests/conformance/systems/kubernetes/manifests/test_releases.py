@@ -86,3 +86,10 @@ def test_a_release_that_has_only_got_its_name_is_like_the_one_before(tmp_path):
     assert edited["collect_gated_fields"](new) == edited["collect_gated_fields"](old)
     assert not [row for row in edited["UNMODELLED"] if row.is_unmodelled_in(new) != row.is_unmodelled_in(old)]
     assert not [row for row in edited["Behaviour"] if new.has(row) != old.has(row)]
+
+
+def test_only_the_dropped_fields_that_users_write_get_a_remark():
+    container = {"name": "app", "image": "app", "restartPolicy": "Never"}
+    pod = make("v1", "Pod", spec={"containers": [container]}, status={"allocatedResources": {"cpu": "1"}})
+    remarks = decode(pod, Release.V1_34).remarks
+    assert [key for key in remarks if key.startswith("dropped")] == ["dropped spec.containers[0].restartPolicy"]
