@@ -4,4 +4,5 @@ system: scripted
 options: {script: unblocked-rivals, errors: true}
 expected: holds
 distinct:
+  - {size: {}, states: 101, release: 1.34, expected: violated}
   - {size: {}, states: 66, since: 1.36}
