@@ -3,7 +3,7 @@
 steps:
   renew     generate from the family's corpus, record and compare. The cases that agree replace that corpus
   try       the same with fresh cases only, and the corpus stays as it is
-  generate  only write the cases, which needs no program
+  generate  only write the cases of `renew`, which needs no program
   record    renew the corpus with the cases that were generated last
   recheck   compare the saved differing cases again. Those that agree now join the corpus
 

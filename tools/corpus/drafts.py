@@ -62,7 +62,7 @@ class Drafts:
 
     def _edit_creations(self, steps: Steps) -> Draft:
         """Edit one or two objects before their creation, since many fields cannot be changed later."""
-        draft: Draft = [[[[action]] for action in actions] for actions in steps]
+        draft = copy_steps(steps)
         creations = [
             (step, index, action.object)
             for step, actions in enumerate(steps)

@@ -182,3 +182,11 @@ def test_only_the_others_work_while_one_worker_is_blocked():
     with workers.block():
         assert find_next_sender() == "manager/second"
     assert find_next_sender() == "manager/first"
+
+
+def test_a_serial_controller_is_due_again_for_its_next_key():
+    workers = Workers([declare(starts=("a", "b"), is_serial=True)])
+    assert [*workers.work(5, "manager")] == []
+    assert workers.next_time() == 5
+    assert [*workers.work(5, "manager")] == []
+    assert workers.next_time() is None

@@ -47,6 +47,7 @@ def measure_headroom(pod: Json, quotas: Sequence[Json], present: Sequence[tuple[
 
 
 def _measure_usage(pod: Json, quota: Json, name: str) -> int:
+    pod = {"status": {}} | pod
     if not is_about(quota, pod, POD_USAGE):
         return 0
-    return POD_USAGE.of({"status": {}} | pod, "").get(name, ZERO).nanos
+    return POD_USAGE.of(pod, "").get(name, ZERO).nanos
