@@ -35,8 +35,9 @@ from kubeproof.impl.controllers.kinds import kind_of
 from kubeproof.impl.controllers.node_lifecycle import TAINT_PERIOD_S, Memory
 from kubeproof.impl.controllers.zones import EXCLUDED, NEW, NORMAL, Zone, zone_of
 from kubeproof.impl.release import Release
-from kubeproof.impl.scheduler.configuration import DEFAULT_PROFILE, Configuration
+from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.priority_sort import PrioritySort
 from kubeproof.impl.scheduler.process import SchedulerProcess
 from tools.corpus.isolation import DOMAINS
