@@ -180,7 +180,8 @@ class Decoder:
             value = kind.strategy.stored(value)
             kind = HORIZONTAL_POD_AUTOSCALER
         for path in drop_disabled_fields(value, kind.resource, self.release):
-            if not path.startswith("status."):  # No user has written that part of a dump.
+            # Users do not write a status, and a dump of a newer cluster would get a remark for each container.
+            if not path.startswith("status."):
                 self._note_dropped(manifest, path)
         return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
 
