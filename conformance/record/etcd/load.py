@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from functools import cached_property, partial
 from itertools import count
@@ -25,6 +24,7 @@ from kubeproof.conformance.record.etcd.edges import Edges, Revisions
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.members import Members
+from kubeproof.conformance.record.etcd.threads import Task, Tasks
 from kubeproof.conformance.record.etcd.watcher import RETRY_S, Visitor, Watcher, WatcherAhead
 from kubeproof.conformance.record.etcd.workload import ALL_KEYS, Requests, Workload
 from kubeproof.conformance.run.interruption import defer_signals
@@ -40,7 +40,8 @@ VISIT_S = 0.5
 CHORE_S = 0.25
 """The pause between two calls of a chore."""
 POLL_S = 0.02
-THREADS_MAX = 1000
+INTERRUPTED_S = 30.0
+"""How long the threads get to end after an interruption, which may have left a lock of gRPC held. Each request ends sooner."""
 
 
 class Recovery(NamedTuple):
@@ -76,9 +77,8 @@ class Load:
         self._values = map("aimed-{}".format, count())
         self._supervise = supervise
         self._stop = Flag()
-        self._pool = ThreadPoolExecutor(THREADS_MAX)
-        self._threads: list[Future[None]] = []
-        self._clients: list[Future[None]] = []
+        self._tasks = Tasks()
+        self._clients: list[Task] = []
         self._watchers: list[Watcher] = []
         self._actors = map("client-{}".format, count())
         self._watcher_names = map("watcher-{}".format, count())
@@ -90,16 +90,17 @@ class Load:
     def __enter__(self) -> Load:
         return self
 
-    def __exit__(self, error: object, *_: object) -> None:
+    def __exit__(self, _kind: object, error: BaseException | None, _traceback: object) -> None:
         with defer_signals():  # No write may be in flight when the keys are deleted.
             self.stop()
-            self._pool.shutdown()
+            self._tasks.join(INTERRUPTED_S if isinstance(error, KeyboardInterrupt) else None)
         if error is None:
-            self._raise_errors()
+            self._tasks.raise_errors()
 
     def stop(self) -> None:
         """Tell all threads to send nothing more."""
-        self._stop.set()
+        with defer_signals():  # The flag has a lock, too (threads.py).
+            self._stop.set()
 
     def start_clients(self, clients: int, operations: int) -> None:
         """Start clients that send so many requests in all."""
@@ -187,7 +188,7 @@ class Load:
 
     def is_done(self) -> bool:
         """Whether the clients have sent all their requests."""
-        return all(client.done() for client in self._clients)
+        return all(client.is_done for client in self._clients)
 
     def wait(self, is_done: Callable[[], object], seconds: float = inf) -> bool:
         """Wait for a condition, and return whether it came true. Raises the error of a thread, or of `supervise`."""
@@ -195,7 +196,7 @@ class Load:
         while True:
             self._supervise()
             has_happened = bool(is_done())
-            self._raise_errors()
+            self._tasks.raise_errors()
             if has_happened or self.members.waited_s >= deadline_s:
                 return has_happened
             time.sleep(POLL_S)
@@ -270,15 +271,8 @@ class Load:
         self._start(visitor.run, stop)
         return visitor
 
-    def _start(self, work: Callable[..., None], *arguments: Any) -> Future[None]:
-        with defer_signals():  # The pool would not wait for a thread that it was just starting.
-            self._threads.append(self._pool.submit(work, *arguments))
-        return self._threads[-1]
-
-    def _raise_errors(self) -> None:
-        for thread in self._threads:
-            if thread.done():
-                thread.result()
+    def _start(self, work: Callable[..., None], *arguments: Any) -> Task:
+        return self._tasks.start(partial(work, *arguments))
 
     def _run_client(self, actor: str, requests: Requests, remaining: int) -> None:
         """Send one request at a time. Raises Failed if the user may not."""

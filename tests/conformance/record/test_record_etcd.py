@@ -221,7 +221,7 @@ def interrupted(folder: Path, number: signal.Signals, *options: str) -> Path:
         process.send_signal(number)  # closing a terminal sends SIGHUP twice
         assert process.wait(TIMEOUT_S) in (130, -number)  # the second one may come when all is done
     finally:
-        process.terminate()
+        process.kill()
         process.wait()
     assert not list(temporary.iterdir())
     assert not has_process(str(temporary))

@@ -1,0 +1,79 @@
+"""A recording ends after Ctrl-C, at whichever moment that comes."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import suppress
+from inspect import CO_GENERATOR
+from itertools import count
+from threading import Event, Thread
+
+import pytest
+
+from kubeproof.conformance.record.etcd.load import POLL_S, Load
+from kubeproof.conformance.record.etcd.workload import make_etcd_workload
+from tests.timing import TIMEOUT_S
+
+
+def make_load():
+    return Load([], make_etcd_workload("3.6.17", 0), log=None)
+
+
+def interrupt_at(moment):
+    """Raise KeyboardInterrupt where Python handles signals: at the start of a function, or after a call of a builtin."""
+    moments = count()
+
+    def profile(frame, event, _argument):
+        if frame.f_code.co_flags & CO_GENERATOR:  # Closing one counts as a call, too, and Python ignores an error there.
+            return
+        if event in ("call", "c_return") and next(moments) == moment:
+            raise KeyboardInterrupt
+
+    sys.setprofile(profile)
+
+
+def ends_if_interrupted_at(moment):
+    """Return whether the load ends, or None if the wait was over before that moment."""
+    is_interrupted = Event()
+    has_ended = Event()
+
+    def record():
+        try:
+            with make_load() as load:
+                load._clients.append(load._start(load._stop.wait))
+                interrupt_at(moment)
+                load.wait(load.is_done, POLL_S)
+                sys.setprofile(None)
+        except KeyboardInterrupt:
+            is_interrupted.set()
+        has_ended.set()
+
+    Thread(target=record, daemon=True).start()
+    return has_ended.wait(TIMEOUT_S) and (is_interrupted.is_set() or None)
+
+
+def test_no_moment_of_a_wait_leaves_a_lock_held(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.record.etcd.load.INTERRUPTED_S", None)
+    for moment in count():
+        has_ended = ends_if_interrupted_at(moment)
+        if has_ended is None:
+            break
+        assert has_ended, f"an interruption at moment {moment} leaves a thread waiting"
+    assert moment > 10
+
+
+def test_a_stuck_thread_does_not_keep_an_interrupted_recording_from_ending(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.record.etcd.load.INTERRUPTED_S", 0)
+    release = Event()
+    with suppress(KeyboardInterrupt), make_load() as load:
+        task = load._start(release.wait, TIMEOUT_S)
+        raise KeyboardInterrupt
+    assert not task.is_done
+    release.set()
+
+
+def test_the_error_of_a_thread_ends_a_wait():
+    load = make_load()
+    load._start(divmod, 1, 0)
+    with pytest.raises(ZeroDivisionError):
+        load.sleep(TIMEOUT_S)
