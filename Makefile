@@ -104,9 +104,12 @@ test-long: compiled test-adapters  ## run the other tests, with all checks, the 
 pytest-long: compiled test-adapters
 	$(PYTEST) -n $(LONG_WORKERS) -m 'long and not slow'
 
+# A test that hangs would otherwise take the results of all others with it. This way it fails, with the stacks of its threads.
+NO_HANG := -o faulthandler_timeout=900 -o faulthandler_exit_on_timeout=true
+
 # Both tiers run in one pytest, so each worker collects once, and the tests of a file share their searches and servers.
 ci: prepared  ## run all that continuous integration does
-	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow'" $(AVAILABLE_TARGETS)
+	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow' $(NO_HANG)" $(AVAILABLE_TARGETS)
 
 SHARD = 1/1
 
