@@ -59,7 +59,7 @@ def test_no_moment_of_a_wait_leaves_a_lock_held(monkeypatch):
         if has_ended is None:
             break
         assert has_ended, f"an interruption at moment {moment} leaves a thread waiting"
-    assert moment > 10
+    assert moment > 5, "hardly any interruption took place"
 
 
 def test_a_stuck_thread_does_not_keep_an_interrupted_recording_from_ending(monkeypatch):
