@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.components import GENERATED, Component, add_flags, choose_flags_for_cuts, get_batching_s
+from kubeproof.conformance.conform.components import GENERATED, PLANS, Component, add_flags, choose_flags_for_cuts, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
 from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
 from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
 from kubeproof.conformance.conform.excuses.scene import Scene, identify_release
+from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
 from kubeproof.conformance.conform.scripts import SCRIPT_FLAGS
 from kubeproof.conformance.conform.survey import select_for_survey
@@ -87,6 +88,7 @@ class ComponentCampaign(Campaign):
         tester = ComponentTester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs)
         tester.hazards = [*hazards.values(), *select_bugs(plan)]
         tester.custom = subject.custom
+        tester.given_command = subject.command
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
 
@@ -155,9 +157,20 @@ class ComponentCampaign(Campaign):
         record = outcome.record
         if record.unserved and outcome.findings:
             raise Unsupported(f"{record.title} asks for {', '.join(record.unserved)}, which the cluster does not serve")
+        if reason := self._explain_by_flags(outcome):
+            raise Unsupported(reason)
         if record.ending.reason == "exit" and record.ending.step and not record.denied:
             return outcome  # The component has started, and the API server has accepted what makes it crash.
         return super()._require_usable(outcome)
+
+    def _explain_by_flags(self, outcome: Outcome) -> str:
+        """Return why the user's flags may have caused all violations of a run, or "". Their own invariants allow for these."""
+        violated = [finding.property for finding in self._split_excused(outcome)[0]]
+        is_shipped = Path(self.plan.file).resolve().is_relative_to(PLANS.resolve())
+        if not is_shipped and any(invariant.name in violated for invariant in self.plan.invariants):
+            return ""
+        reasons = [explain_by_flags(self.subject.command, self.operator.replaces, name) for name in violated]
+        return reasons[0] if reasons and all(reasons) else ""
 
     def _select_cases(self, cases: Sequence[Case]) -> list[Case]:
         if self.subject.is_survey:

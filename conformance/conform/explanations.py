@@ -7,9 +7,9 @@ the result is `unknown`. Other doubts, such as a write that was rejected, only k
 A cache may be as old as the test, so that no verdict depends on the speed of the machine. The rules check that caches advance,
 and that no write is left out.
 
-For an unsupported release, or one with `--feature-gates`, `--emulated-version` or `--config`, the only violation is a patch
-that gives a field another value than the same patch of the reference does. Descriptive fields, such as annotations, never
-count.
+For an unsupported or emulated release, the only violation is a patch that gives a field another value than the same patch of the
+reference does. Descriptive fields, such as annotations, never count. If a flag concerns the sender of a wrong write (flags.py),
+the result is `unknown` instead.
 """
 
 from __future__ import annotations
@@ -18,7 +18,9 @@ import re
 from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.conform.components import VERSION
+from kubeproof.conformance.conform.flags import find_concerning_flags
 from kubeproof.conformance.operators.harness.record import Key, Record, RuleFinding, Witness
+from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
@@ -32,13 +34,15 @@ from kubeproof.impl.release import Release
 
 EXPLAINED = "writes_are_explained"
 OTHER_WRITES = "other_writes_are_explained"
-NOT_MODELLED = "the reference does not model this release or configuration"
+NOT_MODELLED = "the reference does not model this release"
 
 
-def explain_record(record: Record, release: Release, custom: Collection[str], *, is_modelled: bool) -> tuple[Record, list[str]]:
+def explain_record(
+    record: Record, release: Release, custom: Collection[str], command: Sequence[str] = (), *, is_modelled: bool
+) -> tuple[Record, list[str]]:
     """Return the record with the findings and gaps of its writes, and a sentence for each difference.
 
-    A component `is_modelled` if it is of that release, and has its default features.
+    A component `is_modelled` if it is of that release. The `command` is the user's, without the flags of the harness.
     """
     calls = list_calls(record.journal, release)
     own = [call for call in calls if call.sender]
@@ -59,12 +63,16 @@ def explain_record(record: Record, release: Release, custom: Collection[str], *,
     by_place = {call.place: call for call in own}
     findings = []
     undecided = []
+    gaps = []
     for deviation, sentence in zip(deviations, sentences, strict=True):
-        if deviation.gap is None:
-            findings.append(_locate(deviation, by_place[deviation.place], record))
-        else:
+        if deviation.gap:
             undecided.append(Gap(deviation.gap.kind, f"{sentence} ({deviation.gap.reason})", (EXPLAINED,)))
-    gaps = [gap for gap in undecided if gap.kind is GapKind.LIMIT]
+        elif flags := find_concerning_flags(command, [deviation.controller]):
+            reason = f"the reference does not model {join_with_and(flags)}; if this is intended, give --custom-controller"
+            gaps.append(Gap(GapKind.UNREAD, f"{sentence} ({reason})", (EXPLAINED,)))
+        else:
+            findings.append(_locate(deviation, by_place[deviation.place], record))
+    gaps += [gap for gap in undecided if gap.kind is GapKind.LIMIT]
     gaps += [Gap(GapKind.UNREAD, problem, (EXPLAINED,)) for problem in account.invalid.values()]
     record = record._replace(rule_findings=(*record.rule_findings, *findings), gaps=(*record.gaps, *gaps[:1]))
     if undecided and not findings:
@@ -97,7 +105,7 @@ def _is_upgrade(record: Record) -> bool:
 
 
 def _allow_for_features(deviation: Deviation, patches: set[int]) -> Deviation:
-    """Other releases and gates add, omit and reorder writes and fields. None lets the same patch give a field another value."""
+    """Other releases add, omit and reorder writes and fields. None lets the same patch give a field another value."""
     contradictions = tuple(
         difference
         for difference in deviation.differences

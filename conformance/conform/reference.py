@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.operators.harness.in_process import RELEASE, STALE_LISTS
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
-from kubeproof.conformance.operators.harness.replacement import find_timer_flags
+from kubeproof.conformance.operators.harness.replacement import find_timer_flags, read_flags
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 
@@ -30,6 +30,5 @@ def make_reference_command(
 
 
 def is_modelled(release: Release, version: str | None, command: Sequence[str]) -> bool:
-    """Whether a component has logged the version of a release, and its command leaves the features of that as they are."""
-    flags = {word.partition("=")[0].replace("_", "-") for word in command}
-    return (version or "").startswith(f"v{release}.") and flags.isdisjoint(("--config", "--emulated-version", "--feature-gates"))
+    """Whether a component has logged the version of a release, and emulates no other. For its other flags, see flags.py."""
+    return (version or "").startswith(f"v{release}.") and "--emulated-version" not in read_flags(command)

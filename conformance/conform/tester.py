@@ -59,6 +59,8 @@ class ComponentTester(Tester):
 
     custom: frozenset[str] = frozenset()
     """The controllers whose writes may differ from those of the reference."""
+    given_command: Sequence[str] = ()
+    """The user's command, without the flags of the harness."""
     compares_passes = True
     """Whether the reference also repeats the tests with faults in which the component violates nothing."""
     hazards: Sequence[Excuse[Scene]] = ()
@@ -72,7 +74,7 @@ class ComponentTester(Tester):
         version = find_version(outcome.record)
         release = choose_release(self.operator.named_release, [version]).model
         is_known = is_modelled(release, version, self.operator.command)
-        record, differences = explain_record(outcome.record, release, self.custom, is_modelled=is_known)
+        record, differences = explain_record(outcome.record, release, self.custom, self.given_command, is_modelled=is_known)
         outcome = self._add_findings(outcome, record._replace(journal=()))
         if task.last is not None or list_triggered_faults(record) != task.test.faults or is_starved(record):
             return outcome

@@ -2,9 +2,10 @@
 
 The API server is the reference's, as for plans. So users need no other program, and a difference can only be the component's.
 
-The corpus has the answers of one release. Another release, or other feature gates, may differ on purpose. Their differences are
-named, but lie outside the claim, unless the user asks for the comparison: with `--baseline`, or by naming both the cases and a
-`--release`. In a survey, `--release` only chooses the cluster, as it does for the plans.
+The corpus has the answers of one release with its default configuration. Another release may differ on purpose, so its
+differences are named, but lie outside the claim. A difference under a flag that concerns its family is a gap (flags.py). Both
+count if the user asks for the comparison: with `--baseline`, or by naming both the cases and a `--release`. In a survey,
+`--release` only chooses the cluster, as it does for the plans.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.recorder import Loss, Unrecorded, record_cases
 from kubeproof.conformance.conform.corpus.selection import CORPUS, is_custom, list_missing_families, read_cases
 from kubeproof.conformance.conform.corpus.trial import REPETITIONS, Deviation, Record, Runs, Trial, needs_program
+from kubeproof.conformance.conform.flags import find_concerning_flags
 from kubeproof.conformance.conform.reference import is_modelled
 from kubeproof.conformance.conform.result import KIND
 from kubeproof.conformance.conform.versions import read_minor
@@ -39,7 +41,7 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
     ReferenceDifference,
 )
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -50,6 +52,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES, CaseMismatch
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, FLAGS
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -114,8 +117,8 @@ class _Check:
         self._version = f"v1.{minor}" if minor else None
         self.choice = choose_release(options.release, [self._version])
         is_recorded = self.choice.model is RECORDED and is_modelled(RECORDED, f"{self._version}.", subject.command)
-        is_demanded = bool(selection.baseline or (options.release and not subject.is_survey))
-        self._is_claimed = is_recorded or is_demanded
+        self._is_demanded = bool(selection.baseline or (options.release and not subject.is_survey))
+        self._is_claimed = is_recorded or self._is_demanded
         cases = read_cases(selection.name, subject.component, limits)
         cases = [case for case in cases if case.family in selection.families or not selection.families]
         self._custom = sorted({case.family for case in cases if is_custom(case.family, subject.custom)})
@@ -183,7 +186,7 @@ class _Check:
         """Account for a program whose release has no recorded answers."""
         nearest = self.choice.model if self.choice.is_known else RECORDED
         reason = (
-            f"the corpus has the answers of an unmodified Kubernetes {RECORDED} with its default features, so a difference "
+            f"the corpus has the answers of an unmodified Kubernetes {RECORDED}, so a difference "
             f"of this program may be intended; with `corpus --release {nearest}`, each counts as a violation"
         )
         self.account.outside[SAME_OUTCOMES.id] = reason
@@ -211,6 +214,7 @@ class _Check:
 
     def _account_for_differences(self) -> None:
         failures, shared, unsettled = [], [], []
+        by_flags = defaultdict[str, list[Deviation]](list)
         for runs in self._trial:
             if runs.failure is None:
                 if len(runs.deviations) > 1 and not (runs.agrees or runs.problems):
@@ -219,8 +223,14 @@ class _Check:
                 shared.append(runs.failure)
             elif self._can_blame(runs):
                 finding = self._make_finding(runs.failure)
-                if not try_accept(finding, self.account, make_key(finding, runs.case.family)):
+                if try_accept(finding, self.account, make_key(finding, runs.case.family)):
+                    continue
+                if flags := self._find_flags(runs.case.family):
+                    by_flags[join_with_and(flags)].append(runs.failure)
+                else:
                     failures.append(runs.failure)
+        for named, deviations in by_flags.items():
+            self._note_flags(named, deviations)
         if unsettled:
             reason = f"each run has differed in another place in {format_count(len(unsettled), 'case')}, such as {unsettled[0]}"
             self.account.gaps.append(Gap(GapKind.UNSETTLED, reason))
@@ -240,6 +250,22 @@ class _Check:
         elif SAME_OUTCOMES.id in self.account.outside and self._selection.name == CORPUS and not self._has_acted_correctly():
             # An excuse hides the rest of its case. A program that does nothing would pass if its baseline did the same.
             self._note_idleness()
+
+    def _find_flags(self, family: str) -> list[str]:
+        """Return the flags that keep a difference in a family from counting. Those of the corpus override the user's."""
+        flags = find_concerning_flags(self._subject.command, FAMILIES[family].components)
+        return [] if self._is_demanded else [flag for flag in flags if flag.removeprefix("--") not in FLAGS]
+
+    def _note_flags(self, flags: str, deviations: Sequence[Deviation]) -> None:
+        """Add the gap of the cases that differ under the same flags, and list their differences."""
+        cases = f"{format_count(len(deviations), 'case')}, such as {deviations[0].recording.name}"
+        reason = (
+            f"the corpus was recorded without {flags}, which may be why the outcome differs in {cases}; "
+            f"with `corpus --release {RECORDED}`, each counts as a violation"
+        )
+        self.account.gaps.append(Gap(GapKind.UNREAD, reason))
+        for similar in _group_by_place(deviations):
+            self._note_difference(similar, f"with {flags}")
 
     def _can_blame(self, runs: Runs) -> bool:
         """Whether a failure is the program's own. If the baseline has no fair run of the case, that is a gap."""

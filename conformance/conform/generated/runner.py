@@ -143,7 +143,9 @@ class Runner:
             # Another release differs in most plans, and each search for an explanation that fails takes seconds.
             record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: NOT_MODELLED})
         elif has_reference(operator):
-            record, differences = explain_record(record, self.release, self.subject.custom, is_modelled=True)
+            record, differences = explain_record(
+                record, self.release, self.subject.custom, self.subject.command, is_modelled=True
+            )
         findings = check_record(operator, harness.objects, record)
         return Run(plan, operator, harness.objects, record._replace(journal=()), findings, differences)
 

@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.generated.faults import Opportunity, list_opportunities
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
@@ -21,7 +22,7 @@ from kubeproof.conformance.operators.harness.inputs import FaultKind
 from kubeproof.conformance.operators.harness.record import FaultLimit
 from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key
-from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.gaps import Gap, GapKind
 
 REPLAYS = 4
 """A failure may need a tie that the component breaks at random."""
@@ -134,6 +135,10 @@ class Investigator:
         violation = finding._replace(evidence=(), excuse=None)
         if key in self._accepted:
             trial.by_key[key] = violation
+            return
+        reason = explain_by_flags(self._runner.subject.command, run.operator.replaces, finding.property)
+        if reason and not (run.plan.faults or self._baseline):
+            trial.gaps = [*trial.gaps, Gap(GapKind.UNREAD, reason, (finding.property,))]
             return
         if not (trial.suspicion and trial.suspicion.is_confirmed):
             cut = run.plan._replace(faults=list_triggered_faults(run.record)).cut_after(finding.step or 0)

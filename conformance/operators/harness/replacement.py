@@ -61,7 +61,7 @@ class Replacement:
         if NODE_LIFECYCLE in self.names:
             self.node_grace_s = options.node_monitor_grace_period
             self.startup_grace_s = options.node_startup_grace_period
-        flags = _find_flags(operator.command)
+        flags = read_flags(operator.command)
         self.has_own_ranges = any(flags.get(flag, usual) != usual for flag, usual in RANGES.items())
         """Whether the command divides other addresses among the nodes than the rules expect."""
         self.periods_s = {
@@ -93,10 +93,11 @@ def list_profiles(configuration: str) -> tuple[str, ...]:
 
 def find_timer_flags(command: Sequence[str]) -> dict[str, str]:
     """Return the flags that time the controllers, each with its last value."""
-    return {flag: value for flag, value in _find_flags(command).items() if flag in (*DURATIONS, RATE)}
+    return {flag: value for flag, value in read_flags(command).items() if flag in (*DURATIONS, RATE)}
 
 
-def _find_flags(command: Sequence[str]) -> dict[str, str]:
+def read_flags(command: Sequence[str]) -> dict[str, str]:
+    """Return each flag of a command with its last value, or else with the word that follows it."""
     flags = {}
     for word, following in pairwise((*command, "")):
         flag, _, value = word.partition("=")

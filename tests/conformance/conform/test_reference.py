@@ -94,8 +94,8 @@ def test_the_reference_gets_the_timers_of_the_real_node_controller():
     assert (options.node_monitor_grace_period, options.node_monitor_period, options.node_eviction_rate) == (3, 0.5, 10)
 
 
-def explain(record, custom=(), *, is_modelled=True):
-    return explain_record(record, DEFAULT_RELEASE, custom, is_modelled=is_modelled)
+def explain(record, custom=(), command=(), *, is_modelled=True):
+    return explain_record(record, DEFAULT_RELEASE, custom, command, is_modelled=is_modelled)
 
 
 def plant_another_image(record):
@@ -146,6 +146,16 @@ def test_a_difference_of_an_unknown_release_only_keeps_the_property_from_holding
     assert record.unchecked_rules[EXPLAINED].startswith(difference)
 
 
+def test_a_wrong_write_is_a_gap_only_under_a_flag_that_may_concern_its_sender():
+    right = run(SCALING)[1]
+    assert not explain(right, command=["fork", "--my-flag"])[0].gaps
+    record, _ = explain(plant_another_image(right), command=["fork", "--my-flag"])
+    assert not find_violated_rules(record)
+    assert ["does not model --my-flag" in gap.reason for gap in record.gaps] == [True]
+    record, _ = explain(plant_another_image(right), command=["fork", "--v=2", "--terminated-pod-gc-threshold=1"])
+    assert EXPLAINED in find_violated_rules(record)
+
+
 def test_a_custom_controller_is_not_compared():
     record, differences = explain(plant_another_image(run(SCALING)[1]), ["replicaset-controller"])
     assert differences == []
@@ -154,9 +164,9 @@ def test_a_custom_controller_is_not_compared():
 
 @pytest.mark.parametrize(
     ("version", "flags", "expected"),
-    [("v1.34.3", ["--v=2"], True), ("v1.29.4", [], False), (None, [], False), ("v1.34.3", ["--feature_gates=A=true"], False)],
+    [("v1.34.3", ["--v=2"], True), ("v1.29.4", [], False), (None, [], False), ("v1.34.3", ["--emulated_version=1.33"], False)],
 )
-def test_only_a_known_release_with_its_default_features_is_modelled(version, flags, expected):
+def test_only_a_known_release_that_emulates_no_other_is_modelled(version, flags, expected):
     assert is_modelled(Release.V1_34, version, ["fork", *flags]) is expected
 
 

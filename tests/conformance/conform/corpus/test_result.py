@@ -175,7 +175,7 @@ def test_an_accepted_difference_hides_none_of_another_case(conform, tmp_path):
     assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"], b=["readyReplicas"])["verdict"] == "violated"
 
 
-@pytest.mark.parametrize("command", ["./newer", "./fork --feature-gates=MyGate=true"])
+@pytest.mark.parametrize("command", ["./newer", "./fork --emulated-version=1.33"])
 def test_a_release_without_answers_gets_no_alarm_unless_the_user_asks(conform, command):
     found = conform(f"corpus -- {command}", a=["replicas"], b=[LATE])
     assert found["verdict"] == "holds"
@@ -183,6 +183,36 @@ def test_a_release_without_answers_gets_no_alarm_unless_the_user_asks(conform, c
     assert "may be intended" in found["not_judged"]["same_outcomes"]
     assert [difference["faults"] for difference in found["differences"]] == [["a"]]
     assert conform(f"corpus --release 1.34 -- {command}", a=["replicas"])["verdict"] == "violated"
+
+
+@pytest.mark.parametrize("flag", ["--feature-gates=MyGate=true", "--my-flag", "--min-resync-period 1s"])
+def test_a_difference_under_an_unlisted_flag_is_unknown_unless_the_user_decides(conform, flag):
+    command = f"-- ./fork {flag}"
+    assert conform(f"corpus {command}")["properties"] == {"same_outcomes": "holds"}
+    found = conform(f"corpus {command}", a=["replicas"])
+    assert found["verdict"] == "unknown"
+    assert f"without {flag.replace('=', ' ').split()[0]}," in found["message"]
+    assert [difference["faults"] for difference in found["differences"]] == [["a"]]
+    for option in ("--release 1.34", "--baseline ./old"):
+        assert conform(f"corpus {option} {command}", a=["replicas"], baseline={})["verdict"] == "violated"
+    conform(f"corpus --accepted known.toml --update-accepted {command}", a=["replicas"])
+    assert conform(f"corpus --accepted known.toml {command}", a=["replicas"])["verdict"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("flag", "verdict"),
+    [
+        ("--horizontal-pod-autoscaler-tolerance=0.5", "unknown"),
+        ("--horizontal-pod-autoscaler-sync-period=1m", "violated"),  # The corpus overrides it.
+        ("--terminated-pod-gc-threshold=1", "violated"),
+        ("--v=2", "violated"),
+    ],
+)
+def test_the_flag_of_a_controller_concerns_only_its_family(conform, flag, verdict):
+    scaled = Case("scaled", "autoscalers", CASES[1].steps)
+    files.write_shipped("autoscalers", [record(scaled)], "v1.34.3")
+    assert conform(f"corpus -- ./fork {flag}", scaled=["replicas"])["verdict"] == verdict
+    assert conform(f"corpus -- ./fork {flag}", scaled=["replicas"], a=["replicas"])["verdict"] == "violated"
 
 
 @pytest.mark.parametrize(("program", "release"), [("./newer", "1.35"), ("./fork", "1.36")])

@@ -8,6 +8,8 @@ import pytest
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.flags import explain_by_flags
+from kubeproof.conformance.conform.generated import trial
 from kubeproof.conformance.conform.generated.campaign import Generation
 from kubeproof.conformance.conform.generated.faults import Opportunity, choose_tests, list_opportunities
 from kubeproof.conformance.conform.generated.grammar import load_families
@@ -105,6 +107,14 @@ def test_what_the_baseline_does_too_neither_fails_nor_holds(planted):
     result = check_generated(MANAGER, planted._replace(baseline=(REFERENCE,)), Options(), Limits())
     assert result.verdict is Verdict.HOLDS
     assert result.details.not_judged["replicas_are_reached"] == "the baseline violates it too"
+
+
+@pytest.mark.parametrize(
+    ("flag", "verdict"), [("--controller-start-interval=1h", Verdict.UNKNOWN), ("--root-ca-file=a", Verdict.VIOLATED)]
+)
+def test_a_failure_that_a_flag_of_its_controller_may_cause_is_unknown(planted, monkeypatch, tmp_path, flag, verdict):
+    monkeypatch.setattr(trial, "explain_by_flags", lambda command, *rest: explain_by_flags([*command, flag], *rest))
+    assert check_generated(MANAGER, planted, Options(out=str(tmp_path)), Limits()).verdict is verdict
 
 
 def test_a_limit_rules_out_holds():
