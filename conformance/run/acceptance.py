@@ -13,7 +13,8 @@ Besides the property, a key has these details:
 - For `writes_are_explained` in logs: the controller, the method and the fields.
 - For `conform cluster`, `check --whole-cluster`: the resource, and the kind of violation or the field.
 - For `conform controller-manager`, `conform scheduler`: the plan or the family, the resource, and the kind of violation.
-  For the corpus: the family, the kind and the field, such as `same_outcomes: job Job status.ready`.
+  For the corpus: the family, the kind, the field and both values, such as `same_outcomes: job Job status.ready 2 for 1`.
+  A key without the values accepts any.
 - For `conform elector`, `conform store`: the cause, if the property has several.
 """
 

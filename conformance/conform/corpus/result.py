@@ -31,7 +31,7 @@ from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.properties import make_group_id
-from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, make_key, try_accept
+from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, get_accepted_keys, make_key, try_accept
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import (
     CampaignEvent,
@@ -219,11 +219,10 @@ class _Check:
             if runs.failure is None:
                 if len(runs.deviations) > 1 and not (runs.agrees or runs.problems):
                     unsettled.append(runs.case.name)
-            elif self._baseline.find(runs.case).explains(runs.failure.difference):
+            elif self._baseline.find(runs.case).explains(runs.failure.difference, runs.list_variants(runs.failure.difference)):
                 shared.append(runs.failure)
             elif self._can_blame(runs):
-                finding = self._make_finding(runs.failure)
-                if try_accept(finding, self.account, make_key(finding, runs.case.family)):
+                if self._try_accept(runs.failure, runs):
                     continue
                 if flags := self._find_flags(runs.case.family):
                     by_flags[join_with_and(flags)].append(runs.failure)
@@ -250,6 +249,17 @@ class _Check:
         elif SAME_OUTCOMES.id in self.account.outside and self._selection.name == CORPUS and not self._has_acted_correctly():
             # An excuse hides the rest of its case. A program that does nothing would pass if its baseline did the same.
             self._note_idleness()
+
+    def _try_accept(self, failure: Deviation, runs: Runs) -> bool:
+        """Whether the user accepts the values of some run, or any in that place. A new key has values unless they have varied."""
+        finding = self._make_finding(failure)
+        keys = [
+            make_key(finding._replace(variant=variant), runs.case.family) for variant in runs.list_variants(failure.difference)
+        ]
+        for_any = make_key(finding, runs.case.family)
+        accepted = [key for key in (*keys, for_any) if key in get_accepted_keys()]
+        new = keys[0] if len(keys) == 1 else for_any
+        return try_accept(finding, self.account, accepted[0] if accepted else new)
 
     def _find_flags(self, family: str) -> list[str]:
         """Return the flags that keep a difference in a family from counting. Those of the corpus override the user's."""

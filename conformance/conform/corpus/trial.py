@@ -73,11 +73,20 @@ class Runs:
         recurring = (deviation for deviation in self.deviations if places[deviation.difference.place] > 1)
         return None if self.agrees else next(recurring, None)
 
-    def explains(self, difference: Difference) -> bool:
-        """Whether a run has this difference, too, or all have left the reference before it, and so say nothing about it."""
-        own = [deviation.difference for deviation in self.deviations]
-        if any(first.place == difference.place and first.step <= difference.step for first in own):
+    def list_variants(self, difference: Difference) -> list[str]:
+        """Return how the runs have differed in the place of a difference, in its step or before."""
+        own = (deviation.difference for deviation in self.deviations)
+        return sorted({first.variant for first in own if first.place == difference.place and first.step <= difference.step})
+
+    def explains(self, difference: Difference, variants: Sequence[str]) -> bool:
+        """Whether a run has one of these variants of a difference, or all have left the reference before it.
+
+        If both programs have other values in each run, such as random ones, the place is enough.
+        """
+        shared = self.list_variants(difference)
+        if not {*shared}.isdisjoint(variants) or (len(shared) > 1 and len(variants) > 1):
             return True
+        own = [deviation.difference for deviation in self.deviations]
         return bool(own) and not self.agrees and all(first.step < difference.step for first in own)
 
 

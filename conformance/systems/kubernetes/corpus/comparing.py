@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from hashlib import sha256
 from typing import Any, NamedTuple
 
 from msgspec import structs
@@ -21,6 +22,7 @@ EARLY_S, LATE_S = 2.5, 6
 machine delays a program, but never hurries it."""
 NEAR_END_S = 2.5
 """A timer that is due so shortly before the end of a step may fire after it."""
+LAST_WRITE = "(second of the last write)"
 _NAME = re.compile(r"/.*")
 
 
@@ -37,6 +39,27 @@ class Difference(NamedTuple):
     def place(self) -> str:
         """The kind and the field, which are the same for differences with one cause, such as `Job status.ready`."""
         return f"{_NAME.sub('', self.subject)} {self.field}".strip()
+
+    @property
+    def variant(self) -> str:
+        """What tells it from other differences in its place, such as `missing` or `7 for 1`. It does not depend on the clock."""
+        if self.seen is None:
+            return "missing"
+        if self.field == LAST_WRITE:
+            return "early" if self.seen < self.expected else "late"
+        if self.expected is None and (not self.field or isinstance(self.seen, Described)):
+            return "surplus"
+        return f"{_abbreviate(self.seen)} for {_abbreviate(self.expected)}"
+
+
+def _abbreviate(value: Any) -> str:
+    """Return a description, a number or a Boolean as it is. Other values may be long or confidential, and get a digest."""
+    if value is None:
+        return "nothing"
+    if isinstance(value, Described):
+        return value
+    text = encode(value)
+    return text if isinstance(value, int | float) else sha256(text.encode()).hexdigest()[:8]
 
 
 def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observation]) -> Difference | None:
@@ -119,7 +142,7 @@ def _pair_times(expected: Observation, seen: Observation) -> Iterator[tuple[str,
     for kind in sorted(expected.last_writes.keys() & written):
         ours, theirs = expected.last_writes[kind], seen.last_writes.get(kind)
         if theirs is None or not ours - EARLY_S <= theirs <= ours + LATE_S:
-            yield kind, "(second of the last write)", ours, theirs
+            yield kind, LAST_WRITE, ours, theirs
 
 
 def _are_equal(one: Any, other: Any) -> bool:

@@ -18,8 +18,10 @@ from kubeproof.conformance.conform.corpus.selection import read_cases
 from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
 from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case, write_program
 
@@ -30,16 +32,25 @@ SHIPPED = files.SHIPPED
 CASES = [make_case("a", steps=2), make_case("b"), make_case("c", "deployment")]
 AGREES, LATE, LIMIT, CRASH, NO_START = "agrees", "late", "limit", "crash", "no start"
 THROTTLED = "throttled "
+MISSING, SURPLUS = "missing", "surplus"
 LOSSES = {LATE: recorder.Loss.LATE, CRASH: recorder.Loss.BATCH, NO_START: recorder.Loss.NO_START}
 
 
 def record(case, field=AGREES, release=result.RECORDED):
-    """Return the reference's run, in which a field of the workload's status is 7. After `Event `, the last step has that."""
+    """Return the reference's run, in which a field of the workload's status is 7, or the number after `=`.
+
+    After `Event `, the last step has that. With MISSING or SURPLUS, a pod is.
+    """
     observations = [*play(case, release)]
     if field.startswith("Event "):
         observations[-1].events.append(field.removeprefix("Event "))
+    elif field in (MISSING, SURPLUS):
+        changes = observations[0].changes
+        pod = next(key for key in changes if key.startswith("Pod/"))
+        changes |= {pod: None} if field == MISSING else {"Pod/other": changes[pod]}
     elif field != AGREES:
-        observations[0].changes[f"{case.steps[0][0].kind}/web"]["status"][field] = 7
+        name, _, value = field.partition("=")
+        observations[0].changes[f"{case.steps[0][0].kind}/web"]["status"][name] = int(value or 7)
     return Recording(case.name, case.family, case.steps, "zzns", [*USUAL_CLOCK[: len(case.steps)]], observations)
 
 
@@ -162,6 +173,43 @@ def test_a_race_of_the_baseline_excuses_no_later_difference(conform):
     assert conform("corpus --baseline ./old -- ./fork", a=late, baseline={"a": ["replicas", AGREES]})["verdict"] == "violated"
 
 
+@pytest.mark.parametrize(
+    ("old", "new", "verdict"),
+    [
+        ([MISSING], [MISSING], "holds"),
+        ([MISSING], [SURPLUS], "violated"),
+        ([SURPLUS], [MISSING], "violated"),
+        (["replicas=7"], ["replicas=8"], "violated"),
+        (["replicas=7"], ["replicas=8", "replicas=9"], "violated"),
+        (["replicas=7"], ["replicas=8", "replicas=7"], "holds"),
+        (["replicas=6", "replicas=7"], ["replicas=8", "replicas=9"], "holds"),
+    ],
+)
+def test_an_old_difference_excuses_only_its_own_values_unless_they_vary(conform, old, new, verdict):
+    conform("corpus --accepted known.toml --update-accepted -- ./fork", a=old)
+    for option in ("--baseline ./old", "--accepted known.toml"):
+        assert conform(f"corpus {option} -- ./fork", a=new, baseline={"a": old})["verdict"] == verdict
+
+
+def test_a_key_without_values_accepts_any(conform, tmp_path):
+    (tmp_path / "known.toml").write_text('"same_outcomes: replicaset ReplicaSet status.replicas" = "intended"\n')
+    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("subject", "field", "expected", "seen", "variant"),
+    [
+        ("Pod", LAST_WRITE, 1.0, 9.3, "late"),
+        ("Pod", LAST_WRITE, 9.0, 1.2, "early"),
+        ("Event", "Pod Warning Preempted", None, Described("one"), "surplus"),
+        ("Job/a", "spec.suspend", None, True, "true for nothing"),
+        ("Secret/a", "data.key", None, "abc", "6cc43f85 for nothing"),
+    ],
+)
+def test_a_variant_has_no_time_and_no_text(subject, field, expected, seen, variant):
+    assert Difference(0, subject, field, expected, seen).variant == variant
+
+
 def test_an_accepted_event_hides_no_other(conform):
     conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["Event Pod Warning Preempted"])
     assert conform("corpus --accepted known.toml -- ./fork", a=["Event Pod Warning Preempted"])["verdict"] == "holds"
@@ -170,7 +218,7 @@ def test_an_accepted_event_hides_no_other(conform):
 
 def test_an_accepted_difference_hides_none_of_another_case(conform, tmp_path):
     assert conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["replicas"])["verdict"] == "violated"
-    assert "same_outcomes: replicaset ReplicaSet status.replicas" in (tmp_path / "known.toml").read_text()
+    assert "same_outcomes: replicaset ReplicaSet status.replicas 7 for 1" in (tmp_path / "known.toml").read_text()
     assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
     assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"], b=["readyReplicas"])["verdict"] == "violated"
 
