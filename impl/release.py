@@ -32,8 +32,8 @@ Some commands apply only a part of the table:
 - In the reference, a controller that waits for its own writes also waits for its deletions. The real StatefulSet controller
   does not.
 
-The following changes of Kubernetes are not modelled, so the reference behaves like 1.36 there. It also lacks backported fixes,
-and its hash of a pod template is the same in all releases.
+The following changes of Kubernetes are not modelled, so the reference behaves like 1.36 there. It has a backported fix only
+where a row says so, as STATEFUL_AVAILABILITY_TIMED does for 1.35. Its hash of a pod template is the same in all releases.
 
 - 1.35 (API server, scheduler, controllers): Pods have the field `workloadRef`, which 1.35 drops and 1.36 removes; other fixes
   of asynchronous preemption; the wording of a StatefulSet's Events.
