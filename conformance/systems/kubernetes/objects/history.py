@@ -95,6 +95,10 @@ class History:
     """The number of the latest state that all caches are known to have observed."""
     observed_at_write: tuple[int, ...] = ()
     """What `observed` was at each of the `writes`. Only a script notes this."""
+    started: int = 0
+    """The number of the state at the latest start of the controller manager. Only a script notes this."""
+    never_cached: frozenset[str] = frozenset()
+    """The uids of the objects that have come and gone while a watch fell behind. Only a script notes this."""
     read: int = 0
     """The number of the state at the first request of the actor's current sync."""
     unsettled: str = ""

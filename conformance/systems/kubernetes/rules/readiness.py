@@ -48,6 +48,7 @@ SLICES_PAGE = "concepts/services-networking/endpoint-slices/"
 SCALABLE = "replicasets", "deployments", "statefulsets", "replicationcontrollers"
 LEADER = "control-plane.alpha.kubernetes.io/leader"
 SLICE_MANAGERS = "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"
+PUBLISHERS = {"endpoints": "endpoint-controller", "endpointslices": "endpointslice-controller"}
 ADDRESSES_MAX = 1000
 """Endpoints are truncated to this many addresses."""
 
@@ -167,8 +168,15 @@ def _digest_endpoint(pod: Object | None) -> tuple[bool, list[Object]]:
     return has(pod, "Ready"), items(pod, "status", "podIPs")
 
 
-def find_unnoticed_ends(history: History, service: Object) -> list[Object]:
-    """Return the ended pods of a Service that may have been running at its last sync, and have not woken it since.
+def get_service_key(write: Write) -> tuple[str, str]:
+    """Return the name and the namespace of the Service to which a written Service, Endpoints or EndpointSlice belongs."""
+    if write.kind == "endpointslices":
+        return labels(write.value).get("kubernetes.io/service-name", ""), namespace(write.value)
+    return name(write.value), namespace(write.value)
+
+
+def find_unnoticed_ends(history: History, service: Object, kind: str) -> list[Object]:
+    """Return the ended pods of a Service that may have been running at the last sync of a kind, and have not woken it since.
 
     The phase of a pod wakes no Service (k8s.io/endpointslice, util/controller_utils.go, podEndpointsChanged). This only serves
     scripts. `kubeproof conform` reports such a pod as a known bug.
@@ -177,8 +185,14 @@ def find_unnoticed_ends(history: History, service: Object) -> list[Object]:
     if not (selector and history.observed_at_write):
         return []
     writes = history.writes
-    # Each write of the Service starts a sync, which omits the pods whose end the cache has by then.
-    latest = max(index for index, write in enumerate(writes) if uid(write.value) == uid(service))
+
+    def shows_sync(write: Write) -> bool:
+        """Each write of the Service starts a sync, and each write of the controller comes from one."""
+        is_published = write.kind == kind and write.actor == PUBLISHERS[kind]
+        return (write.kind == "services" or is_published) and get_service_key(write) == (name(service), namespace(service))
+
+    # A sync omits the pods whose end the cache has by then.
+    latest = max(index for index, write in enumerate(writes) if shows_sync(write))
 
     def is_unnoticed(pod: Object) -> bool:
         own = {index: write for index, write in enumerate(writes) if uid(write.value) == uid(pod)}
@@ -191,9 +205,9 @@ def find_unnoticed_ends(history: History, service: Object) -> list[Object]:
     return [pod for pod in pods if has_ended(pod) and not is_deleted(pod) and is_unnoticed(pod)]
 
 
-def _omit_lingering(history: History, service: Object, addresses: Iterable[str], wanted: list[str]) -> list[str]:
+def _omit_lingering(history: History, service: Object, kind: str, addresses: Iterable[str], wanted: list[str]) -> list[str]:
     """Return the published addresses without the surplus ones of ended pods. A new pod may have the same address."""
-    ended = find_unnoticed_ends(history, service) if service["spec"].get("publishNotReadyAddresses") else []
+    ended = find_unnoticed_ends(history, service, kind) if service["spec"].get("publishNotReadyAddresses") else []
     lingering = Counter(address["ip"] for pod in ended for address in items(pod, "status", "podIPs"))
     published = Counter(addresses)
     return sorted((published - ((published - Counter(wanted)) & lingering)).elements())
@@ -263,8 +277,8 @@ def endpoints_are_ready_pods(history: History) -> Iterator[Check]:
         wanted = _list_ready_pods(objects, service, family) if spec.get("selector") else sorted(listed)
         families = [family] if spec.get("selector") else ["IPv4", "IPv6"]  # Mirroring ignores those of the Service.
         ready = [address for type_ in families for address in _list_ready_endpoints(objects, service, type_)]
-        ready = _omit_lingering(history, service, ready, wanted)
-        listed = {*_omit_lingering(history, service, listed, wanted)}
+        ready = _omit_lingering(history, service, "endpointslices", ready, wanted)
+        listed = {*_omit_lingering(history, service, "endpoints", listed, wanted)}
         if ready != wanted and not (spec.get("selector") and ready == _omit_stranded(objects, service, wanted)):
             yield Mismatch(f"EndpointSlices with the ready addresses {wanted}", ready, service, code="endpointslices")
         # Endpoints also omit a pod that has no port of the name that the Service targets.

@@ -23,9 +23,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     finalizers,
     is_deleted,
     items,
-    labels,
     name,
-    namespace,
     owners,
     uid,
 )
@@ -34,8 +32,10 @@ from kubeproof.conformance.systems.kubernetes.objects.states import make_object_
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.rules.identities import get_target_node
 from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
-from kubeproof.conformance.systems.kubernetes.rules.readiness import find_unnoticed_ends
+from kubeproof.conformance.systems.kubernetes.rules.readiness import find_unnoticed_ends, get_service_key
 from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Check, Mismatch, on
+
+SLICE_CONTROLLERS = ("endpointslice-controller", "endpointslicemirroring-controller")
 
 
 class Overdue(NamedTuple):
@@ -124,7 +124,8 @@ def _list_owner_uids(value: Object | None) -> set[str]:
 def _collects_late_dependent(write: Write, history: History) -> bool:
     """Whether the garbage collector writes an object that it may have observed only after its owner had started to wait.
 
-    A new reference queues nothing if all owners are cached (garbagecollector/graph_builder.go, addDependentToOwners).
+    A new reference queues nothing if all owners are cached (garbagecollector/graph_builder.go, addDependentToOwners). It stays
+    so until the owner is looked at again.
     """
     stored = {uid(earlier.value): earlier.new for earlier in history.writes}
     named = _list_owner_uids(write.old)
@@ -137,7 +138,25 @@ def _collects_late_dependent(write: Write, history: History) -> bool:
         return any(uid(later.value) == uid(write.value) and owner not in _list_owner_uids(later.old) for later in unobserved)
 
     waiting = [owner for owner in named if _is_deleted_in_foreground(stored[owner])]
-    return bool(waiting) and all(map(is_late, waiting))
+    return bool(waiting) and all(is_late(owner) and not _is_queued_again(uid(write.value), owner, history) for owner in waiting)
+
+
+def _is_queued_again(dependent: str, owner: str, history: History) -> bool:
+    """Whether the garbage collector has observed the removal of another dependent while this one blocked their waiting owner.
+
+    That queues the owner, and then its blocking dependents (garbagecollector/garbagecollector.go, processDeletingDependentsItem).
+    """
+    for write, observed in zip(history.writes, history.observed_at_write, strict=True):
+        if write.new is None and owner in _list_owner_uids(write.old):
+            cached = {uid(earlier.value): earlier.new for earlier in history.writes[:observed]}
+            blocks = any(one["uid"] == owner and one.get("blockOwnerDeletion") for one in owners(cached.get(dependent)))
+            if (
+                blocks
+                and _is_deleted_in_foreground(cached.get(owner))
+                and owner in _list_owner_uids(cached.get(uid(write.value)))
+            ):
+                return True
+    return False
 
 
 def _list_published_pods(value: Object | None) -> set[str]:
@@ -153,16 +172,39 @@ def _withdraws_ended_pods(write: Write, history: History) -> bool:
     """Whether a Service only loses pods whose end has not woken it."""
     before = _list_published_pods(write.old)
     after = _list_published_pods(write.new)
-    its_name = name(write.value) if write.kind == "endpoints" else labels(write.value).get("kubernetes.io/service-name", "")
-    service = history.objects.get("services", its_name, namespace(write.value))
-    return service is not None and after < before and before - after <= {*map(uid, find_unnoticed_ends(history, service))}
+    service = history.objects.get("services", *get_service_key(write))
+    if service is None or not after < before:
+        return False
+    return before - after <= {*map(uid, find_unnoticed_ends(history, service, write.kind))}
+
+
+def _replaces_untracked_slice(write: Write, history: History) -> bool:
+    """Whether a Service makes up for a deleted slice, which its controller's process has never written or never cached.
+
+    A deletion queues the Service only if it arrives, and the tracker has the slice (findings/endpoints-after-a-failover.md).
+    """
+    since_start = [
+        earlier
+        for earlier in history.writes[history.started :]
+        if earlier.kind in ("services", "endpointslices") and get_service_key(earlier) == get_service_key(write)
+    ]
+    if not since_start or since_start[-1].kind != "endpointslices" or since_start[-1].new is not None:
+        return False
+    deleted = uid(since_start[-1].value)
+    is_tracked = any(uid(earlier.value) == deleted and earlier.actor in SLICE_CONTROLLERS for earlier in since_start)
+    return not is_tracked or deleted in history.never_cached
+
+
+def _catches_up_with_slices(write: Write, history: History) -> bool:
+    return _withdraws_ended_pods(write, history) or _replaces_untracked_slice(write, history)
 
 
 RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
     "daemon-set-controller": _recounts_nodes,
     "disruption-controller": _recounts_replicas,
     "endpoint-controller": _withdraws_ended_pods,
-    "endpointslice-controller": _withdraws_ended_pods,
+    "endpointslice-controller": _catches_up_with_slices,
+    "endpointslicemirroring-controller": _replaces_untracked_slice,
     "generic-garbage-collector": _collects_late_dependent,
     "job-controller": _releases_garbage,
     "statefulset-controller": _repairs_unwatched,
@@ -175,8 +217,9 @@ def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Chec
     """When all events are handled, reconciling an object again changes nothing, now or before its next timer, and no pending
     pod can be scheduled. A periodic pass or a backoff only needs its timer. As released, a budget may miss a change of its
     workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, a restarted Job
-    controller a deleted Job, a Service the end of an unready pod, and the garbage collector a late dependent of an owner in
-    foreground deletion. Otherwise a wake-up is lost or a requeue is dropped, and the change waits for an unrelated event."""
+    controller a deleted Job, a Service the end of an unready pod or the deletion of a slice that its process has not written or
+    cached, and the garbage collector a late dependent of an owner in foreground deletion. Otherwise a wake-up is lost or a
+    requeue is dropped, and the change waits for an unrelated event."""
     for actor, change, after_s in overdue:
         if isinstance(change, str):
             sentence = f"{actor} {change}"

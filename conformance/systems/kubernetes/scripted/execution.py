@@ -347,6 +347,7 @@ class Execution(Processes):
         for connection in connections:
             _, name = self._faulty.pop(connection)
             self._record_step("recovery", f"{name} {'delivers its events' if connection.fault == DELAY else 'ends'}")
+            self.history.never_cached |= connection.list_lost_objects()
             connection.recover()
         if connections:
             self._work()
@@ -372,6 +373,7 @@ class Execution(Processes):
             self.history.views[name] = process.view
             if name == MANAGER:
                 self._managers.append(process)
+                self.history.started = self.history.count
 
     def _pass_time(self, seconds: float) -> None:
         end = self.history.now + seconds

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import takewhile
 
+from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.impl.apiserver.watch import Event, Watch
 
 DELAY = "delay"
@@ -68,6 +69,11 @@ class Connection:
 
     def _precedes_fault(self, event: Event) -> bool:
         return event.type != "ERROR" and int(event.object["metadata"]["resourceVersion"]) < self._held_from
+
+    def list_lost_objects(self) -> set[str]:
+        """Return the uids of the objects of which the informer will get no event, since it lists again after their deletion."""
+        added, deleted = ({uid(event.object) for event in self._pending if event.type == type_} for type_ in ("ADDED", "DELETED"))
+        return added & deleted if self.fault == EXPIRE else set()
 
     def recover(self) -> None:
         """End the fault."""

@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from importlib import import_module
+
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules import resyncs
 from kubeproof.conformance.systems.kubernetes.rules.readiness import endpoints_are_ready_pods
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
-from kubeproof.conformance.systems.kubernetes.scripted.objects import WEB, owner, report
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, Execution
+from kubeproof.conformance.systems.kubernetes.scripted.objects import HOLD, WEB, owner, report
 from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Delay, create, delete, patch
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.readiness import create_pod_at
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.controller import no_keys
-from kubeproof.impl.client.requests import CONFIG_MAPS, NODES, PODS, SECRETS, SERVICES
+from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, NODES, PODS, SECRETS, SERVICES
 from kubeproof.impl.controllers.bugs import Bugs
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
 from kubeproof.impl.controllers.options import DEFAULT
@@ -151,6 +153,21 @@ def test_a_dependent_that_is_observed_after_that_deletion_is_not(is_delayed, mon
     assert "generic-garbage-collector deletes ConfigMap late" in find(script)
 
 
+@pytest.mark.parametrize("blocks", [False, True])
+def test_a_late_dependent_that_blocks_is_owed_a_wake_up_when_another_one_goes(blocks, monkeypatch):
+    reference = owner(SECRETS, "Secret", "front", blockOwnerDeletion=blocks)
+    actions = [
+        create(CONFIG_MAPS, "slower", metadata={"ownerReferences": [reference | {"blockOwnerDeletion": True}], **HOLD}),
+        delete(SECRETS, "front", propagationPolicy="Foreground"),
+        create(CONFIG_MAPS, "late", metadata={"ownerReferences": [reference]}),
+        patch(CONFIG_MAPS, "slow", metadata={"finalizers": None}),
+    ]
+    script = SCRIPTS["propagation"]()._replace(actions=actions)
+    assert find(script) == ""
+    monkeypatch.setattr(import_module("kubeproof.impl.controllers.garbage_collector"), "_list_blockers", lambda *_: [])
+    assert ("deletes ConfigMap late" in find(script)) == blocks
+
+
 @pytest.mark.parametrize("actor", ["endpoint-controller", "endpointslice-controller"])
 def test_the_end_of_an_unready_pod_wakes_no_service(actor, monkeypatch):
     script = SCRIPTS["endpoints"]()._replace(actions=[report("p", "False"), report("p", "False", "Failed")])
@@ -179,6 +196,45 @@ def test_a_service_must_not_start_to_publish_a_pod_that_has_ended():
     faulty = endpoint_slices(DEFAULT, bugs=Bugs(ended_pods_published=True))
     controllers = [faulty if controller.name == faulty.name else controller for controller in script.controllers]
     assert run(script._replace(controllers=controllers))[-1].violated == {"endpoints_are_ready_pods"}
+
+
+def test_any_later_sync_of_a_service_must_withdraw_an_ended_pod():
+    actions = [PUBLISH, *END_UNREADY, report("q", "False"), Converge(1)]
+    script = SCRIPTS["endpoints"]()._replace(actions=actions)
+    assert not run(script)[-1].violated
+    faulty = endpoint_slices(DEFAULT, bugs=Bugs(ended_pods_published=True))
+    controllers = [faulty if controller.name == faulty.name else controller for controller in script.controllers]
+    assert run(script._replace(controllers=controllers))[-1].violated == {"endpoints_are_ready_pods"}
+
+
+def test_a_sync_of_endpoints_is_none_of_slices():
+    actions = [PUBLISH, *END_UNREADY, delete(ENDPOINTS, "web"), Converge(1)]
+    assert not run(SCRIPTS["endpoints"]()._replace(actions=actions))[-1].violated
+
+
+def find_under_faults(script, kind):
+    """Return what the rules say in all executions with one fault of a kind."""
+    setup = Execution(script)
+    faults = [fault for offers in Execution(script, setup, [kind]).offers.values() for fault in offers]
+    return "".join(Execution(script, setup, [kind], [fault]).steps[-1].violation for fault in faults)
+
+
+@pytest.mark.parametrize(("kind", "actor"), [(CRASH, "endpointslice-controller"), (EXPIRE, "endpointslicemirroring-controller")])
+def test_the_deletion_of_an_unwritten_or_uncached_slice_wakes_no_service(kind, actor, monkeypatch):
+    script = SCRIPTS["woken-endpoints"]()
+    assert find_under_faults(script, kind) == ""
+    monkeypatch.delitem(resyncs.RELEASED_GAPS, actor)
+    assert f"{actor} creates EndpointSlice" in find_under_faults(script, kind)
+
+
+@pytest.mark.parametrize("actor", resyncs.SLICE_CONTROLLERS)
+def test_the_deletion_of_any_other_slice_must_wake_its_service(actor):
+    script = SCRIPTS["woken-endpoints"]()
+    deaf = [
+        controller._replace(ignores=lambda change, _: change.new is None) if controller.name == actor else controller
+        for controller in script.controllers
+    ]
+    assert f"{actor} creates EndpointSlice" in find(script._replace(controllers=deaf))
 
 
 @pytest.mark.parametrize(
