@@ -15,6 +15,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from functools import cache, partial
 from math import inf
+from threading import Lock
 from typing import Protocol
 
 from kubeproof.conformance.operators.harness.metrics import report_usage
@@ -33,6 +34,9 @@ from kubeproof.impl.client.requests import Resource, collection_of
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, Placement
 
 POD_METRICS = Resource("/apis/metrics.k8s.io/v1beta1", "pods")
+_DECODING = Lock()
+"""The proxy of a real server has a thread for each connection, but the reference is for one thread. It loads each type at its
+first use, and a second thread would cache the unfinished type, whose missing fields no later body would have either."""
 
 
 class Server(Protocol):
@@ -177,7 +181,8 @@ def list_kinds(cases: Collection[Case]) -> list[str]:
 def _read_body(request: Request, api_version: str, kind: str) -> Object:
     """Return the object of a request. It is empty if the component has sent none, which is no error of kubeproof."""
     try:
-        value = value_of(request, api_version, kind)
+        with _DECODING:
+            value = value_of(request, api_version, kind)
     except ApiError:
         return {}
     return value if isinstance(value, dict) else {}

@@ -1,14 +1,18 @@
 """A refusal hits only the writes that its case names, and Events and writes reach only the session of their case."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX
+from kubeproof.impl.apiserver.bodies import PROTOBUF
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.schema import types
 from kubeproof.impl.client.requests import create
 from tests.conformance.conform.corpus.cases import make_case
+from tests.impl.apiserver.schema import test_protobuf as protobuf
 
 module = pytest.importorskip("kubeproof.conformance.conform.corpus.traffic", exc_type=ImportError)
 
@@ -53,6 +57,26 @@ def test_an_event_reaches_its_case_and_not_the_server(traffic):
     assert traffic.intercept(create("/apis/events.k8s.io/v1/namespaces/z001/events", event), None).code == 201
     traffic.deliver_notes()
     assert [tenant.session.observe().events for tenant in traffic.tenants.values()] == [[], ["Pod Warning FailedScheduling"]]
+
+
+def test_no_event_is_lost_if_several_controllers_send_their_first_at_once(traffic, monkeypatch):
+    make_field = types._field
+
+    def make_field_slowly(name, given):
+        time.sleep(0.001)  # Another thread runs while the type is unfinished.
+        return make_field(name, given)
+
+    def send(namespace):
+        subject = protobuf.field(1, "Job") + protobuf.field(2, namespace)
+        body = protobuf.body("Event", protobuf.field(2, subject), protobuf.field(3, "Completed"), protobuf.field(9, "Normal"))
+        traffic.intercept(Request("POST", f"/api/v1/namespaces/{namespace}/events", {}, {"content-type": PROTOBUF}, body), None)
+
+    monkeypatch.setattr(types, "_types", {})
+    monkeypatch.setattr(types, "_field", make_field_slowly)
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(send, traffic.tenants))
+    traffic.deliver_notes()
+    assert [tenant.session.observe().events for tenant in traffic.tenants.values()] == [["Job Normal Completed"]] * 2
 
 
 def test_a_component_that_spins_is_stopped_for_that_case_only(traffic):
