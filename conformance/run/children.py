@@ -36,6 +36,14 @@ def exit_with_parent() -> None:
     Thread(target=wait, daemon=True).start()
 
 
+class Child(subprocess.Popen[bytes]):
+    """A process that can be polled while signals arrive. One in Popen's own `poll` may leave held the lock that `wait` needs."""
+
+    def poll(self) -> int | None:
+        with defer_signals():
+            return super().poll()
+
+
 class Watchdog:
     """A process that kills the watched processes and their groups when this process exits.
 
@@ -96,7 +104,7 @@ def start_command(
 
     with ExitStack() as stack:
         with defer_signals():  # An interruption within Popen would lose a command that already runs.
-            process = stack.enter_context(subprocess.Popen(arguments, process_group=0 if has_group else None, **options))
+            process = stack.enter_context(Child(arguments, process_group=0 if has_group else None, **options))
             try:
                 stack.callback(Watchdog(process.pid).close)
             finally:  # Popen would wait for the command, also if no watchdog could start.

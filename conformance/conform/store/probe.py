@@ -15,9 +15,10 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import count, zip_longest
+from queue import SimpleQueue
 from typing import Any, NamedTuple, TypeVar
 
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, UNAVAILABLE, Client, Failed
@@ -298,11 +299,15 @@ class Probe:
 
 def run_together(tasks: Sequence[Callable[[], T]], probes: Sequence[Probe]) -> list[T]:
     """Call functions concurrently, and return their results. A signal interrupts the probes that they use."""
+    ended = SimpleQueue[object]()  # A signal in `futures.wait` could leave a lock held that a thread needs to end.
     with ThreadPoolExecutor(len(tasks)) as threads:
         try:
             with defer_signals():  # Clients that wait for each other must all start.
                 running = [threads.submit(task) for task in tasks]
-            wait(running)
+                for future in running:
+                    future.add_done_callback(ended.put)
+            for _ in running:
+                ended.get()
         except KeyboardInterrupt:
             with defer_signals():  # No write may be in flight when the keys are deleted.
                 for probe in probes:

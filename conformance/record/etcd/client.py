@@ -22,6 +22,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.convert import convert_any_request, convert_watch_request
@@ -292,7 +293,10 @@ class Client:
 
 
 class Burst:
-    """Equal requests that are in flight together. gRPC cancels those that are left when this object is dropped."""
+    """Equal requests that are in flight together. gRPC cancels those that are left when this object is dropped.
+
+    A signal could leave the lock of a call held (threads.py), and the channel would then never close.
+    """
 
     def __init__(self, futures: Sequence[Any]) -> None:
         self._futures = futures
@@ -300,11 +304,13 @@ class Burst:
     @property
     def is_in_flight(self) -> bool:
         """Whether some request has not ended yet."""
-        return not all(future.done() for future in self._futures)
+        with defer_signals():
+            return not all(future.done() for future in self._futures)
 
     def wait(self, count: int | None = None) -> int:
         """Wait until the first `count` requests have ended, or else all. Returns how many of these have succeeded."""
-        return sum(future.exception() is None for future in self._futures[:count])
+        with defer_signals():
+            return sum(future.exception() is None for future in self._futures[:count])
 
 
 class Stream:
@@ -359,7 +365,8 @@ class Stream:
     def close(self) -> None:
         """End the stream."""
         self._requests.put(None)
-        self._call.cancel()
+        with defer_signals():  # The call has a lock, like those of a Burst.
+            self._call.cancel()
         self._reader.join()
 
     def _read(self) -> None:

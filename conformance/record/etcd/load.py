@@ -77,6 +77,7 @@ class Load:
         self._values = map("aimed-{}".format, count())
         self._supervise = supervise
         self._stop = Flag()
+        self._watch_stops: list[Flag] = []
         self._tasks = Tasks()
         self._clients: list[Task] = []
         self._watchers: list[Watcher] = []
@@ -99,8 +100,9 @@ class Load:
 
     def stop(self) -> None:
         """Tell all threads to send nothing more."""
-        with defer_signals():  # The flag has a lock, too (threads.py).
-            self._stop.set()
+        with defer_signals():  # A flag has a lock, too (threads.py).
+            for flag in (self._stop, *self._watch_stops):
+                flag.set()
 
     def start_clients(self, clients: int, operations: int) -> None:
         """Start clients that send so many requests in all."""
@@ -137,11 +139,13 @@ class Load:
     def watch(self, members: Sequence[Endpoint], starts: Sequence[int]) -> Iterator[list[Visitor]]:
         """Have a watch from each revision at each member during the block. The revision 0 means from now on."""
         stop = Flag()
+        self._watch_stops.append(stop)  # An interruption may skip the end of the block.
         try:
             draws = [partial(self._edges.start_at, start) for start in starts]
             yield [self._start_visitor([member], draw, inf, stop) for draw in draws for member in members]
         finally:
-            stop.set()
+            with defer_signals():
+                stop.set()
 
     @contextmanager
     def hold(self, methods: frozenset[str]) -> Iterator[None]:

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 import time
 from collections import Counter, deque
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from threading import RLock
 from typing import Any
@@ -52,11 +51,9 @@ class Log:
                 self._entries.remove(entry)
             self._flush()
 
-    @contextmanager
-    def lock(self) -> Iterator[None]:
-        """Let no other thread write during the block."""
-        with self._lock:
-            yield
+    def lock(self) -> AbstractContextManager[object]:
+        """Let no other thread write during the block. This is the lock itself, since a signal could leave a wrapper open."""
+        return self._lock
 
     def _append(self, action: str, actor: str, args: dict[str, Any], *, is_tentative: bool) -> Entry:
         with self._lock:

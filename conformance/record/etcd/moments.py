@@ -23,6 +23,7 @@ from kubeproof.conformance.record.etcd.server import FILE_TOO_LARGE, Member
 from kubeproof.conformance.record.etcd.traffic import SHORT_TTL_S
 from kubeproof.conformance.record.etcd.watcher import Watcher
 from kubeproof.conformance.record.etcd.workload import WRITES, make_conditional_write
+from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.impl.etcd.requests import DefragmentRequest
 from kubeproof.impl.store.requests import DeleteRangeRequest
 
@@ -96,9 +97,10 @@ def _fail_next_write(aim: Aim) -> Iterator[bool]:
     load = aim.load
     put = {"key": load.workload.claim_spare_key(), "value": load.make_unique_value()}
     with load.hold(COMPACTIONS):
-        with load.hold(WRITES), ThreadPoolExecutor(1) as pool:
+        with load.hold(WRITES):
             _call_each(aim, HashRequest())  # It commits the database, or else a periodic commit might fail first.
-            with aim.process.fail_writes():
+            # A signal could leave the lock of the future held (threads.py), or that of the member's log.
+            with defer_signals(), ThreadPoolExecutor(1) as pool, aim.process.fail_writes():
                 wait([pool.submit(load.send, aim.members[0], "Put", put)], LINGER_S)
         yield True
 

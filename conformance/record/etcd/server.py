@@ -27,7 +27,7 @@ import urllib3
 
 from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
 from kubeproof.conformance.record.etcd.member_log import MemberLog
-from kubeproof.conformance.run.children import Watchdog
+from kubeproof.conformance.run.children import Child, Watchdog
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.impl.store.requests import RangeRequest
 
@@ -53,7 +53,7 @@ class Member:
     client_port: int
     folder: Path
     arguments: tuple[str, ...]
-    process: subprocess.Popen[bytes] | None = None
+    process: Child | None = None
     log: MemberLog = field(default_factory=MemberLog)
     was_ended: bool = False
     """Whether we have ended its latest process."""
@@ -83,7 +83,7 @@ class Member:
         self.close()
         with defer_signals(), self.log.open_pipe() as log:
             self.was_ended = False
-            self.process = subprocess.Popen(
+            self.process = Child(
                 self.arguments,
                 env=make_etcd_environment(),
                 stdin=subprocess.DEVNULL,
@@ -117,7 +117,8 @@ class Member:
         """Send SIGKILL. The operating system keeps what was written and not synced."""
         self._signal(signal.SIGKILL)
         assert self.process is not None
-        self.was_ended = self.process.wait(STOP_S) == -signal.SIGKILL
+        with defer_signals():  # `wait` has the same lock as `poll` (Child).
+            self.was_ended = self.process.wait(STOP_S) == -signal.SIGKILL
 
     @contextmanager
     def fail_writes(self) -> Iterator[None]:
@@ -170,9 +171,9 @@ class Member:
 
     def wait_for_exit(self, limit_s: float) -> bool:
         """Wait for the process to exit by itself, and return whether it did so in time."""
-        assert self.process is not None
-        with suppress(subprocess.TimeoutExpired):
-            self.process.wait(limit_s)
+        deadline = time.monotonic() + limit_s
+        while self.is_running and time.monotonic() < deadline:
+            time.sleep(0.02)
         return not self.is_running
 
     def _signal(self, number: int) -> None:

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import gc
+import signal
+import subprocess
 import sys
 from contextlib import suppress
 from inspect import CO_GENERATOR
@@ -12,7 +15,17 @@ import pytest
 
 from kubeproof.conformance.record.etcd.load import POLL_S, Load
 from kubeproof.conformance.record.etcd.workload import make_etcd_workload
+from kubeproof.conformance.run.children import Child
+from kubeproof.conformance.run.interruption import interrupt_on_signals
 from tests.timing import TIMEOUT_S
+
+
+@pytest.fixture(autouse=True)
+def _no_collection():
+    """Finalizers and the collector's callbacks would add moments at random, at which Python only reports an error."""
+    gc.disable()
+    yield
+    gc.enable()
 
 
 def make_load():
@@ -70,6 +83,33 @@ def test_a_stuck_thread_does_not_keep_an_interrupted_recording_from_ending(monke
         raise KeyboardInterrupt
     assert not task.is_done
     release.set()
+
+
+def test_a_watch_ends_with_the_load_although_its_block_was_never_left(monkeypatch):
+    stopped = []
+    monkeypatch.setattr(
+        "kubeproof.conformance.record.etcd.load.Visitor.run", lambda _, stop: stopped.append(stop.wait(TIMEOUT_S))
+    )
+    with make_load() as load:
+        block = load.watch(["member"], [0])
+        block.__enter__()
+    assert stopped == [True]
+
+
+def test_a_process_can_be_awaited_after_a_signal_in_a_poll():
+    def signal_with_the_lock(frame, event, function):
+        if event == "c_return" and function.__name__ == "acquire" and frame.f_globals is vars(subprocess):
+            signal.raise_signal(signal.SIGTERM)
+
+    process = Child(["cat"], stdin=subprocess.PIPE)
+    sys.setprofile(signal_with_the_lock)
+    try:
+        with interrupt_on_signals(), pytest.raises(KeyboardInterrupt):
+            process.poll()
+    finally:
+        sys.setprofile(None)
+        process.stdin.close()
+    assert process.wait(TIMEOUT_S) == 0
 
 
 def test_the_error_of_a_thread_ends_a_wait():

@@ -53,15 +53,15 @@ def test_a_signal_that_the_caller_ignores_stays_ignored() -> None:
 def started(request, monkeypatch):
     """Raise SIGINT when a command or its watchdog runs, but Popen has not returned. Return all processes."""
     processes = []
+    start = subprocess.Popen.__init__
 
-    class Interrupted(subprocess.Popen):
-        def __init__(self, *arguments, **options):
-            super().__init__(*arguments, **options)
-            processes.append(self)
-            if len(processes) == request.param:
-                signal.raise_signal(signal.SIGINT)
+    def start_and_interrupt(process, *arguments, **options):
+        start(process, *arguments, **options)
+        processes.append(process)
+        if len(processes) == request.param:
+            signal.raise_signal(signal.SIGINT)
 
-    monkeypatch.setattr(subprocess, "Popen", Interrupted)
+    monkeypatch.setattr(subprocess.Popen, "__init__", start_and_interrupt)
     return processes
 
 
