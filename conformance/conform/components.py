@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Record
-from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, BINDER, NODE_RANGES, TAINT_EVICTION
+from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, BINDER, NODE_RANGES, TAINT_EVICTION, read_flags
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane import names
@@ -102,7 +102,7 @@ class Component(NamedTuple):
         if not shutil.which(words[0]):
             expected = f"expected an executable that starts the {self.name.replace('-', ' ')}"
             raise InvalidInput(words[0], None, f"{expected}, but found no program of this name")
-        for flag in sorted(_find_flags(words) & REJECTED.keys()):
+        for flag in sorted(read_flags(words).keys() & REJECTED.keys()):
             if has_own_flags and flag == "--controllers":
                 continue
             raise InvalidInput(flag, None, f"expected a command without this flag: {REJECTED[flag]}")
@@ -133,14 +133,14 @@ def add_flags(command: Sequence[str], replaces: Sequence[str], minor: int | None
         controllers = [*map(names.get_alias, controllers)]
     if controllers:
         flags["--controllers"] = ",".join(controllers)
-    given = _find_flags(command)
+    given = read_flags(command)
     flags = {flag: value for flag, value in flags.items() if flag not in given} | CONFINING
     return [*command, *(f"{flag}={value}" for flag, value in flags.items())]
 
 
 def choose_flags_for_cuts(command: Sequence[str]) -> tuple[str, ...]:
     """Return the flags that give a component a short Lease, unless the user's command times its election."""
-    return () if _find_flags(command) & _find_flags(USUAL_ELECTION) else USUAL_ELECTION
+    return () if read_flags(command).keys() & read_flags(USUAL_ELECTION).keys() else USUAL_ELECTION
 
 
 def get_batching_s(replaces: Sequence[str]) -> float:
@@ -156,11 +156,3 @@ def find_version(record: Record) -> str | None:
 
 def _list_controllers(replaces: Sequence[str]) -> list[str]:
     return [*dict.fromkeys(controller for name in replaces for controller in names.find_flag_names(name))]
-
-
-def _find_flags(command: Sequence[str]) -> set[str]:
-    """Return the names of the flags in a command.
-
-    The components read an underscore in a flag as a hyphen (component-base, WordSepNormalizeFunc).
-    """
-    return {word.partition("=")[0].replace("_", "-") for word in command if word.startswith("--")}

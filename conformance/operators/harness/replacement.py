@@ -97,7 +97,10 @@ def find_timer_flags(command: Sequence[str]) -> dict[str, str]:
 
 
 def read_flags(command: Sequence[str]) -> dict[str, str]:
-    """Return each flag of a command with its last value, or else with the word that follows it."""
+    """Return each flag of a command with its last value, or else with the word that follows it.
+
+    The components read an underscore in a flag as a hyphen (component-base, WordSepNormalizeFunc).
+    """
     flags = {}
     for word, following in pairwise((*command, "")):
         flag, _, value = word.partition("=")
