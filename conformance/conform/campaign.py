@@ -10,6 +10,7 @@ from __future__ import annotations
 import shlex
 import shutil
 from collections.abc import Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,6 +41,7 @@ from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import NO_WRITE_WITHOUT_LEASE
 from kubeproof.conformance.operators.tester import Comparison, Outcome
+from kubeproof.conformance.run.acceptance import get_accepted_keys, has_key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.campaign import KnownHazard
 from kubeproof.conformance.run.findings import Excuse, accept
@@ -89,6 +91,7 @@ class ComponentCampaign(Campaign):
         tester.hazards = [*hazards.values(), *select_bugs(plan)]
         tester.custom = subject.custom
         tester.given_command = subject.command
+        self._is_accepted = tester.is_accepted = partial(has_key, get_accepted_keys(), Path(plan.file).stem)
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
 
@@ -164,8 +167,8 @@ class ComponentCampaign(Campaign):
         return super()._require_usable(outcome)
 
     def _explain_by_flags(self, outcome: Outcome) -> str:
-        """Return why the user's flags may have caused all violations of a run, or "". Their own invariants allow for these."""
-        violated = [finding.property for finding in self._split_excused(outcome)[0]]
+        """Return why the user's flags may have caused all new violations of a run, or "". A user's own invariant counts."""
+        violated = [finding.property for finding in self._split_excused(outcome)[0] if not self._is_accepted(finding)]
         is_shipped = Path(self.plan.file).resolve().is_relative_to(PLANS.resolve())
         if not is_shipped and any(invariant.name in violated for invariant in self.plan.invariants):
             return ""

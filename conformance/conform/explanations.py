@@ -7,15 +7,15 @@ the result is `unknown`. Other doubts, such as a write that was rejected, only k
 A cache may be as old as the test, so that no verdict depends on the speed of the machine. The rules check that caches advance,
 and that no write is left out.
 
-For an unsupported or emulated release, the only violation is a patch that gives a field another value than the same patch of the
-reference does. Descriptive fields, such as annotations, never count. If a flag concerns the sender of a wrong write (flags.py),
-the result is `unknown` instead.
+For an unsupported release, the only violation is a patch that gives a field another value than the same patch of the reference
+does. Descriptive fields, such as annotations, never count. If a flag concerns the sender of a wrong write (flags.py), the result
+is `unknown` instead, unless `--accepted` lists the difference.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from kubeproof.conformance.conform.components import VERSION
 from kubeproof.conformance.conform.flags import find_concerning_flags
@@ -38,7 +38,13 @@ NOT_MODELLED = "the reference does not model this release"
 
 
 def explain_record(
-    record: Record, release: Release, custom: Collection[str], command: Sequence[str] = (), *, is_modelled: bool
+    record: Record,
+    release: Release,
+    custom: Collection[str],
+    command: Sequence[str] = (),
+    *,
+    is_modelled: bool,
+    is_accepted: Callable[[RuleFinding], bool] = lambda _: False,
 ) -> tuple[Record, list[str]]:
     """Return the record with the findings and gaps of its writes, and a sentence for each difference.
 
@@ -67,11 +73,14 @@ def explain_record(
     for deviation, sentence in zip(deviations, sentences, strict=True):
         if deviation.gap:
             undecided.append(Gap(deviation.gap.kind, f"{sentence} ({deviation.gap.reason})", (EXPLAINED,)))
-        elif flags := find_concerning_flags(command, [deviation.controller]):
+            continue
+        finding = _locate(deviation, by_place[deviation.place], record)
+        flags = find_concerning_flags(command, [deviation.controller])
+        if flags and not is_accepted(finding):
             reason = f"the reference does not model {join_with_and(flags)}; if this is intended, give --custom-controller"
             gaps.append(Gap(GapKind.UNREAD, f"{sentence} ({reason})", (EXPLAINED,)))
         else:
-            findings.append(_locate(deviation, by_place[deviation.place], record))
+            findings.append(finding)
     gaps += [gap for gap in undecided if gap.kind is GapKind.LIMIT]
     gaps += [Gap(GapKind.UNREAD, problem, (EXPLAINED,)) for problem in account.invalid.values()]
     record = record._replace(rule_findings=(*record.rule_findings, *findings), gaps=(*record.gaps, *gaps[:1]))

@@ -19,7 +19,7 @@ a wrong write that no hazard explains, the result is at best `UNKNOWN`.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.conform.excuses.consequences import excuse_consequences
@@ -42,7 +42,7 @@ from kubeproof.conformance.operators.oracles import (
     list_triggered_faults,
 )
 from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
-from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.findings import AnyFinding, Excuse
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
@@ -61,6 +61,8 @@ class ComponentTester(Tester):
     """The controllers whose writes may differ from those of the reference."""
     given_command: Sequence[str] = ()
     """The user's command, without the flags of the harness."""
+    is_accepted: Callable[[AnyFinding], bool]
+    """Whether `--accepted` lists a finding."""
     compares_passes = True
     """Whether the reference also repeats the tests with faults in which the component violates nothing."""
     hazards: Sequence[Excuse[Scene]] = ()
@@ -74,7 +76,9 @@ class ComponentTester(Tester):
         version = find_version(outcome.record)
         release = choose_release(self.operator.named_release, [version]).model
         is_known = is_modelled(release, version, self.operator.command)
-        record, differences = explain_record(outcome.record, release, self.custom, self.given_command, is_modelled=is_known)
+        record, differences = explain_record(
+            outcome.record, release, self.custom, self.given_command, is_modelled=is_known, is_accepted=self.is_accepted
+        )
         outcome = self._add_findings(outcome, record._replace(journal=()))
         if task.last is not None or list_triggered_faults(record) != task.test.faults or is_starved(record):
             return outcome

@@ -73,6 +73,11 @@ def make_key(finding: Finding[Any, Any], scope: str = "") -> str:
     return f"{finding.property}: {detail}" if detail else finding.property
 
 
+def has_key(keys: Collection[str], scope: str, finding: Finding[Any, Any]) -> bool:
+    """Return whether the key of a finding is one of these."""
+    return make_key(finding, scope) in keys
+
+
 def select_examples(findings: Sequence[_FindingT], most: int) -> list[_FindingT]:
     """Return the first findings. With a file of differences, add the first of each further key, which may be the new one."""
     examples = [*findings[:most]]

@@ -3,8 +3,7 @@
 A written plan has hundreds of tests, which share its setup. A generated plan mostly runs once, so here the plans of a family
 share a setup, all families share a harness, and the test is not repeated on the reference.
 
-Writes are compared with those of the reference only for a modelled release with its default feature gates, and only in plans
-without devices.
+Writes are compared with those of the reference only for a modelled release, and only in plans without devices.
 """
 
 from __future__ import annotations
@@ -39,6 +38,7 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
+from kubeproof.conformance.run.acceptance import get_accepted_keys, has_key
 from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import ReleaseChoice, choose_release
@@ -72,6 +72,7 @@ class Runner:
         self.named_release = options.name_release(None)
         """The release that the user has selected, or that the program has logged."""
         self.is_modelled = subject.command == (REFERENCE,)
+        self._accepted = get_accepted_keys()
         self._rollout = ALONE
         self._older = options.upgrade_from
         self._clusters: dict[tuple[str | None, int], Prepared] = {}
@@ -143,8 +144,9 @@ class Runner:
             # Another release differs in most plans, and each search for an explanation that fails takes seconds.
             record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: NOT_MODELLED})
         elif has_reference(operator):
+            is_accepted = partial(has_key, self._accepted, plan.family)
             record, differences = explain_record(
-                record, self.release, self.subject.custom, self.subject.command, is_modelled=True
+                record, self.release, self.subject.custom, self.subject.command, is_modelled=True, is_accepted=is_accepted
             )
         findings = check_record(operator, harness.objects, record)
         return Run(plan, operator, harness.objects, record._replace(journal=()), findings, differences)

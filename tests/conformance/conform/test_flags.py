@@ -8,6 +8,7 @@ from kubeproof.conformance.conform.flags import OF_CONTROLLER, explain_by_flags,
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, SCHEDULER
@@ -64,6 +65,14 @@ def test_a_shipped_plan_counts_on_the_defaults_of_its_own_controllers(flag, verd
     result = check_idle_autoscaler("autoscaler", f"{flag}=5")
     assert result.verdict is verdict
     assert (flag in result.message) == (verdict is Verdict.UNKNOWN)
+
+
+def test_an_accepted_difference_stays_accepted_under_a_flag():
+    with accept_keys([]) as found:
+        check_idle_autoscaler("autoscaler", "--v=2")
+    with accept_keys(found):
+        harmless, concerning = (check_idle_autoscaler("autoscaler", flag) for flag in ("--v=2", f"{TOLERANCE}=5"))
+    assert (concerning.verdict, concerning.message) == (harmless.verdict, harmless.message)
 
 
 def test_the_users_own_invariant_counts_under_any_flag(tmp_path):

@@ -156,6 +156,13 @@ def test_a_wrong_write_is_a_gap_only_under_a_flag_that_may_concern_its_sender():
     assert EXPLAINED in find_violated_rules(record)
 
 
+def test_an_accepted_wrong_write_is_no_gap_under_a_flag():
+    wrong = plant_another_image(run(SCALING)[1])
+    record, _ = explain_record(wrong, DEFAULT_RELEASE, (), ["fork", "--my-flag"], is_modelled=True, is_accepted=lambda _: True)
+    assert EXPLAINED in find_violated_rules(record)
+    assert not record.gaps
+
+
 def test_a_custom_controller_is_not_compared():
     record, differences = explain(plant_another_image(run(SCALING)[1]), ["replicaset-controller"])
     assert differences == []
