@@ -11,7 +11,18 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
-from kubeproof.impl.client.controller import Change, Controller, Failed, Next, Step, Watched, Work, sent_unless_gone
+from kubeproof.impl.client.controller import (
+    Change,
+    Controller,
+    Enqueue,
+    Failed,
+    Next,
+    Reporting,
+    Step,
+    Watched,
+    Work,
+    sent_unless_gone,
+)
 from kubeproof.impl.client.requests import Object, Resource, delete, get, merge, patch
 from kubeproof.impl.client.view import Key, View, by_owner, key_of
 from kubeproof.impl.controllers.bugs import Bugs
@@ -46,6 +57,20 @@ class Bereft(NamedTuple):
     """Its uid."""
 
 
+class Unresolved(NamedTuple):
+    """An object that names an owner of a kind that is not watched.
+
+    Kubernetes queues a virtual node for that owner, and not the object. So the object is not looked at until the
+    API server knows that kind, even if its reference names another one by then.
+    """
+
+    item: Item
+    api_version: str
+    kind: str
+    owner: str
+    """Its uid."""
+
+
 def garbage_collector(bugs: Bugs) -> Controller:
     """The controller for all kinds."""
 
@@ -56,7 +81,7 @@ def garbage_collector(bugs: Bugs) -> Controller:
     return Controller("generic-garbage-collector", watched(STORED), reconcile, custom=lambda view: watched(custom_kinds(view)))
 
 
-def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft]:
+def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft | Unresolved]:
     """The dependents of an object that is deleted, the object itself, and owners that need not wait for it any more.
 
     One that was deleted and created again while its watch was broken has changed its uid.
@@ -69,8 +94,8 @@ def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft
         yield from [Bereft(item, change.value["metadata"]["uid"]) for item, _ in _dependents(view, change.value)]
     elif new is None or _waits(new):
         yield from [item for item, _ in _dependents(view, change.value)]
-    if new and _needs_look(view, change, new) and not (bugs.deletions_of_owners_only and old is None):
-        yield Item(change.resource, key)
+    if new and not (bugs.deletions_of_owners_only and old is None):
+        yield from _list_looks(view, change, new)
     if old and new and old["metadata"]["uid"] != new["metadata"]["uid"]:
         yield from [item for item, _ in _dependents(view, old)]
     for owner in _owners(old or {"metadata": {}}):
@@ -81,14 +106,20 @@ def _concerned(bugs: Bugs, view: View, change: Change) -> Iterator[Item | Bereft
             yield from _list_blockers(view, item)
 
 
-def _needs_look(view: View, change: Change, value: Object) -> bool:
-    """Whether an object is deleted, or names an owner that is not cached (addDependentToOwners).
+def _list_looks(view: View, change: Change, value: Object) -> Iterator[Item | Unresolved]:
+    """The keys for an object that is deleted, or has got an owner that is not cached (addDependentToOwners).
 
-    So a late dependent of an owner that already waits stays until that owner is looked at again.
+    So a late dependent of an owner that already waits stays until that owner is looked at again. References are told apart by
+    their uids, so one that only gets another kind or name is not new (referencesDiffs).
     """
-    if _is_deleted(value) or (change.is_initial and _owners(value)):
-        return True
-    return not all(_find_cached(view, key_of(value).namespace, owner) for owner in _owners(value))
+    item, old = Item(change.resource, key_of(value)), change.old
+    if _is_deleted(value):
+        yield item
+        return
+    known = {owner["uid"] for owner in _owners(old)} if old and old["metadata"]["uid"] == value["metadata"]["uid"] else set()
+    for owner in _owners(value):
+        if owner["uid"] not in known and (change.is_initial or not _find_cached(view, item.key.namespace, owner)):
+            yield item if kind_of(view, owner) else Unresolved(item, owner["apiVersion"], owner["kind"], owner["uid"])
 
 
 def _list_blockers(view: View, item: Item) -> list[Item]:
@@ -105,10 +136,15 @@ def _facts(value: Object) -> tuple[object, ...]:
     return tuple([metadata.get(name) for name in ("uid", "deletionTimestamp", "finalizers", "ownerReferences")])
 
 
-def _reconcile(bugs: Bugs, view: View, _memory: None, key: Item | Bereft, _now: float) -> Step:
+def _reconcile(bugs: Bugs, view: View, _memory: None, key: Item | Bereft | Unresolved, _now: float) -> Reporting:
     item = key if isinstance(key, Item) else key.item
     value = view.get(*item)
     if value is None:
+        return None
+    if isinstance(key, Unresolved):
+        if any(owner["uid"] == key.owner for owner in _owners(value)):
+            yield from _discovered({"apiVersion": key.api_version, "kind": key.kind})
+            yield Enqueue(item)
         return None
     lost = [each for each in _owners(value) if isinstance(key, Bereft) and each["uid"] == key.owner]
     if lost and not _is_deleted(value) and kind_of(view, lost[0]) is None and not definitions_of(view, lost[0]):

@@ -78,6 +78,19 @@ def test_missing_owners() -> None:
     assert [each["name"] for each in world.get(f"{MAPS}/half")["metadata"]["ownerReferences"]] == ["parent"]
 
 
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize(("uid", "left"), [("0", ["child"]), ("1", [])])
+def test_a_corrected_reference_is_noticed_only_if_its_uid_is_new(uid: str, left: list[str], restarts: bool) -> None:
+    world = World(garbage_collector(NO_BUGS))
+    world.create("child", metadata=owned_by(GHOST | {"apiVersion": "example.com/v1"}))
+    if restarts:
+        world.restart()
+    world.pass_time(16)
+    world.patch(f"{MAPS}/child", {"metadata": owned_by(GHOST | {"uid": uid})})
+    world.pass_time(60)
+    assert names(world.get(MAPS)) == left
+
+
 def test_circles_end() -> None:
     world = World(garbage_collector(NO_BUGS))
     first = world.create("a")

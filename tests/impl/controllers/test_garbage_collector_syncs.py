@@ -91,3 +91,12 @@ def test_a_late_dependent_of_a_waiting_owner_is_queued_only_when_another_one_goe
     waiting, late = edit(OWNER, metadata=WAITING), make_pod("late", owner=OWNER)
     assert list_keys(CONTROLLER, None, late, waiting, POD) == []
     assert [item.key.name for item in list_keys(CONTROLLER, POD, None, waiting, late)] == ["owner", "late"]
+
+
+@pytest.mark.parametrize(
+    ("old_metadata", "owner_uid", "is_queued"), [({}, "owner", False), ({}, "other", True), ({"uid": "former"}, "owner", True)]
+)
+def test_only_a_new_uid_of_a_missing_owner_queues_its_dependent(old_metadata, owner_uid, is_queued):
+    old = edit(make_pod(owner=UNKNOWN), metadata=old_metadata)
+    new = make_pod(owner=edit(OWNER, metadata={"uid": owner_uid}))
+    assert (ITEM in list_keys(CONTROLLER, old, new)) == is_queued
