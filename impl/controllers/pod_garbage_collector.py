@@ -21,9 +21,9 @@ from kubeproof.impl.release import Release
 
 PERIOD_S = 20
 QUARANTINE_S = 40
-"""How long a node must be missing."""
+"""A node is read so long after a pass has missed it."""
 Missing = tuple[tuple[str, float], ...]
-"""Nodes that pods name but that are missing, with the time since when."""
+"""The nodes in quarantine, with the time of the pass that has missed them."""
 
 
 def pod_garbage_collector(options: Options, fixes: Fixes = NO_FIXES) -> Controller:
@@ -41,9 +41,12 @@ def collect_pods(threshold: int | None, fixes: Fixes, view: View, missing: Missi
     for pod in (*_surplus(pods, threshold), *_stuck(view, pods)):
         yield from _remove(view.release, fixes, pod, now)
     names = {name for each in pods if (name := each["spec"].get("nodeName")) and view.get(NODES, ("", name)) is None}
-    since = dict.fromkeys(names, now) | {name: time for name, time in missing or () if name in names}
+    since = dict(missing or ())
+    due = {name for name in since if now >= since[name] + QUARANTINE_S}
+    # A quarantine is an entry of a delaying queue. It goes on if its node returns, and begins anew after it ends (gcOrphaned).
+    since = dict.fromkeys(names, now) | {name: time for name, time in since.items() if name not in due}
     for name in sorted(names):
-        if now >= since[name] + QUARANTINE_S and (yield get(NODES.path("", name))).code == 404:
+        if name in due and (yield get(NODES.path("", name))).code == 404:
             for pod in pods:
                 if pod["spec"].get("nodeName") == name:
                     yield from _remove(view.release, fixes, pod, now, "DeletionByPodGC", "The node of the pod is gone.")

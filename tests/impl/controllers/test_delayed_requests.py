@@ -17,7 +17,7 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.node_conditions import NODE_CONDITIONS
 from kubeproof.impl.controllers.node_lifecycle import node_lifecycle
 from kubeproof.impl.controllers.options import DEFAULT
-from kubeproof.impl.controllers.pod_garbage_collector import PERIOD_S, pod_garbage_collector
+from kubeproof.impl.controllers.pod_garbage_collector import PERIOD_S, QUARANTINE_S, pod_garbage_collector
 from kubeproof.impl.controllers.role_aggregation import CLUSTER_ROLES, ROLE_AGGREGATION
 from kubeproof.impl.controllers.service_account import SERVICE_ACCOUNT
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
@@ -71,12 +71,12 @@ def test_a_forced_deletion_of_the_pod_collector_hits_a_successor(is_fixed: bool)
     assert (world.find(POD) is not None) == is_fixed
 
 
-def test_the_pod_collector_retries_only_in_its_next_period() -> None:
+def test_the_pod_collector_retries_only_after_another_quarantine() -> None:
     """podgc, gcOrphaned."""
     world = World(pod_garbage_collector(DEFAULT))
     create_pod(world, "gone")
     world.before("PATCH", lambda: ERROR)
-    world.pass_time(3 * PERIOD_S - 1)
+    world.pass_time(2 * QUARANTINE_S - 1)
     assert world.find(POD)
     world.pass_time(2)
     assert not world.find(POD)

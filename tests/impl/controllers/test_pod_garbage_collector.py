@@ -61,3 +61,11 @@ def test_a_missing_node_is_read_after_a_quarantine(missing_s, nodes, is_removed)
         [condition] = done.status["conditions"]
         assert done.status == {"phase": "Failed", "observedGeneration": 1, "conditions": [condition]}
         assert condition.items() > {("reason", "DeletionByPodGC"), ("observedGeneration", 1), ("lastTransitionTime", ago(0))}
+
+
+@pytest.mark.parametrize(
+    ("missing_s", "nodes", "since_s"), [(20, [], [20]), (20, [make_node()], [20]), (40, [], [0]), (40, [make_node()], [])]
+)
+def test_a_quarantine_outlasts_the_return_of_its_node_and_begins_anew_after_its_end(missing_s, nodes, since_s):
+    done = sync(CONTROLLER, make_pod(), *nodes, memory=(("node", NOW - missing_s),))
+    assert [NOW - time for _, time in done.memory] == since_s
