@@ -154,6 +154,7 @@ def make_status_patch(node: Object, disks: Collection[str]) -> Request:
     """Return the patch from the cached status of a node to one with these CSI volumes. It is sent even if it is empty."""
     cached = node["status"].get("volumesAttached") or []
     entries = [entry for entry in cached if entry["name"] in disks or not entry["name"].startswith(CSI_PREFIX)]
+    entries = [entry for entry in entries if entry["name"]]  # The actual state refuses a volume without a name (AddVolumeNode).
     entries += [{"name": disk, "devicePath": ""} for disk in sorted({*disks} - {*list_attached_disks(node)})]
     change = {} if entries == cached else {"status": {"volumesAttached": entries or None}}
     return patch_by_name(f"{NODES.path('', node['metadata']['name'])}/status", change)

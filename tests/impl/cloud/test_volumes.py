@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
 
 from kubeproof.impl.cloud.attach_detach import OUT_OF_SERVICE, UNMOUNT_MAX_S
+from kubeproof.impl.cloud.attached_volumes import make_status_patch
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.resources import Disk
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, MANAGED
@@ -170,3 +172,9 @@ def test_a_cloud_that_refuses() -> None:
     world.cloud.set(world.now, Behaviour())
     world.wait(1)
     assert attached(world) == [("node-1", True)]
+
+
+def test_a_status_keeps_the_volumes_of_other_plugins_but_none_without_a_name() -> None:
+    other = {"name": "kubernetes.io/iscsi/a", "devicePath": ""}
+    node = {"metadata": {"name": "a"}, "status": {"volumesAttached": [{"name": "", "devicePath": ""}, other]}}
+    assert json.loads(make_status_patch(node, ()).body) == {"status": {"volumesAttached": [other]}}
