@@ -24,7 +24,11 @@ class Tracker(NamedTuple):
     relabelled: frozenset[Key] = frozenset()
 
     def observe(self, view: View, manager: str, service: Key) -> Tracker:
-        """Forget the deleted slices. A relabelled one is never forgotten, since its deletion is not tied to the Service."""
+        """Forget the deleted slices. A relabelled one is never forgotten, since its deletion is not tied to the Service.
+
+        This also forgets a slice that has come and gone without reaching the cache, since a sync sees no events. Kubernetes keeps
+        that one, and writes no more slices of the Service (findings/endpoints-after-a-failover.md).
+        """
         cached = {key: found for key in self.known if (found := view.get(ENDPOINT_SLICES, key))}
         relabelled = {key for key, found in cached.items() if service not in find_services(manager, [found])}
         relabelled |= self.relabelled - cached.keys()
