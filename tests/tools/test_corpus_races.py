@@ -202,3 +202,46 @@ def test_the_bindings_of_two_pods_race_for_the_volume_of_their_claim():
     first = [Refuse("UPDATE.persistentvolumeclaims", lasts=True), node, waiting, volume, claim, pod]
     assert list_steady("scheduler-volumes", first) == [True]
     assert list_steady("scheduler-volumes", [*first, Create(merge_patched(pod.object, {"metadata": {"name": "e"}}))]) == [False]
+
+
+def test_a_sync_that_the_user_overtakes_writes_its_status_again():
+    conditions = {"conditions": [{"type": "other", "status": "True"}]}
+    assert list_steady("replicaset", [], [make("replicaset", "ReplicaSet")]) == [True, True]
+    assert list_steady("replicaset", [], [make("replicaset", "ReplicaSet", status=conditions)]) == [True, False]
+
+
+def test_the_backoff_of_the_collector_decides_when_it_notices_that_an_unknown_owner_is_removed():
+    missing = {"apiVersion": "v1", "kind": "ConfigMap", "name": "b", "uid": "1"}
+    unknown = missing | {"kind": "Widget", "uid": "2"}
+    dependent = Create({"kind": "ConfigMap", "metadata": {"name": "a", "ownerReferences": [unknown, missing]}})
+    removal = Patch("ConfigMap", "a", {"metadata": {"ownerReferences": [missing]}})
+    assert list_steady("collector", [dependent], [], [], [removal]) == [True, True, True, False]
+
+
+@pytest.mark.parametrize("recreates", [False, True])
+def test_the_deletion_of_endpoints_may_be_observed_before_that_of_their_service(recreates):
+    *_, service = first = start("endpoints")
+    actions = [Delete("Service", "web"), *[service] * recreates]
+    assert list_steady("endpoints", [*first, *actions]) == [True]
+    assert list_steady("endpoints", first, actions) == [True, False]
+
+
+def test_the_end_of_a_quarantine_races_a_pass_of_the_pod_collector():
+    assert list_steady("taints", [make("taints", "Pod")], [], []) == [True, True, False]
+
+
+def test_a_rejected_pod_may_precede_one_of_a_higher_priority():
+    node = make("scheduler", "Node", spec={"unschedulable": True}, status={"allocatable": {"cpu": "3"}})
+    containers = [{"name": "app", "image": "app:1", "resources": {"requests": {"cpu": "2"}}}]
+    polite = make("scheduler", "Pod", "a", spec={"containers": containers, "priorityClassName": "polite"})
+    later = make("scheduler", "Pod", "b", spec={"containers": containers})
+    opening = Patch("Node", "zzns-n1", {"spec": {"unschedulable": False}})
+    assert list_steady("scheduler", [node, polite], [later], [opening]) == [True, True, False]
+
+
+def test_the_taints_of_other_cases_make_the_scheduler_retry_a_pod_that_no_node_suits():
+    names = [{"key": "metadata.name", "operator": "In", "values": [name]} for name in ("zzns-n1", "zzns-n2")]
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{"matchFields": names}]}}
+    pod = make("scheduler", "Pod", "a", spec={"affinity": {"nodeAffinity": required}})
+    tolerating = Patch("Pod", "a", {"spec": {"tolerations": [{"key": "a"}]}})
+    assert list_steady("scheduler", [make("scheduler", "Node"), pod], [tolerating]) == [True, False]

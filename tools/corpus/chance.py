@@ -18,7 +18,7 @@ from tools.corpus.branches import Branches
 from tools.corpus.crashes import Crash, catch_crashes
 from tools.corpus.experiment import Trial
 from tools.corpus.material import RELEASE
-from tools.corpus.races import ContraryRun
+from tools.corpus.races import ContraryRun, OvertakenRun
 
 REVERSALS_MAX = 5000
 """A controller that looks at all nodes each second takes one branch hundreds of times."""
@@ -46,11 +46,11 @@ HOSTILE = Circumstances(Chance(1, is_slow=True), _shift_clock(61 * 60 + 0.9, sta
 """It changes everything at once, and so reveals most of what depends on chance."""
 FURTHER = tuple(
     Circumstances(Chance(seed, is_slow=seed == 3), _shift_clock(seed * 3600, (seed + 1) % 3, 0), f"other{seed}", run)
-    for seed, run in enumerate((ContraryRun, ReferenceRun, ReferenceRun, ReferenceRun), 2)
+    for seed, run in enumerate((ContraryRun, ReferenceRun, OvertakenRun, ReferenceRun), 2)
 )
 """Each further run halves the chance that a tie of two stays hidden. The first is only contrary and the second only slow, since
 components that react to each action by itself have fewer races. The first has no delay at the start, since that would hide a
-write that comes too early."""
+write that comes too early. In the third, the components react to each action just after the next one."""
 
 
 def count_steady_steps(trial: Trial, others: Sequence[Circumstances]) -> int:

@@ -11,6 +11,7 @@ from msgspec import structs
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Delete, Evict, Object, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS
+from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.impl.apiserver.patches.merge import merge_patched
 from tools.corpus.absent import Absent, Move
 from tools.corpus.attaching import Attaching
@@ -25,6 +26,8 @@ from tools.corpus.slots import locate
 from tools.corpus.values import Values
 
 HOLD = "example.com/hold"
+FORMER_UID = f"{OWN}-former"
+"""The garbage collector has one node for each uid, so two cases must not share that of a missing owner."""
 DELETIONS: tuple[Object, ...] = (
     *[{}] * 4,
     {"gracePeriodSeconds": 6},
@@ -201,7 +204,7 @@ class Moves:
         others = [other for other in self._objects if other != key and "~" not in other]
         owner = random.choice([*others, *others, "ReplicaSet/other"])
         kind, _, name = owner.partition("/")
-        uid = self._objects[owner]["metadata"]["uid"] if owner in self._objects and random.random() < 0.85 else "former"
+        uid = self._objects[owner]["metadata"]["uid"] if owner in self._objects and random.random() < 0.85 else FORMER_UID
         reference = {"apiVersion": KINDS[kind].api_version, "kind": kind, "name": name, "uid": uid} | random.choice(OWNERSHIPS)
         if random.random() < 0.1:
             reference |= random.choice(UNKNOWN_KINDS)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, cast
 
-from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS
+from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Action, Answer, Delete
 from kubeproof.conformance.systems.kubernetes.corpus.families import OPTIONS, Family, get_path
 from kubeproof.conformance.systems.kubernetes.corpus.reference import ReferenceRun, find_controllers
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, owners, uid
@@ -18,8 +18,19 @@ from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.client.controller import Change, Controller, Keys, Step, Watched
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Requests
-from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUMES, POD_DISRUPTION_BUDGETS, PODS, Object, create, get, merge
+from kubeproof.impl.client.requests import (
+    NODES,
+    PERSISTENT_VOLUMES,
+    POD_DISRUPTION_BUDGETS,
+    PODS,
+    SERVICES,
+    Object,
+    create,
+    get,
+    merge,
+)
 from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.client.work_queue import Retries
 from kubeproof.impl.client.workers import Workers
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, get_flag_name
 from kubeproof.impl.controllers import endpoint_slice_mirroring as mirroring
@@ -46,6 +57,33 @@ FOREIGN = "-witness"
 """A session does not observe the nodes whose names have this after its namespace."""
 BINDER = "persistentvolume-binder-controller"
 ROOMY = {"allocatable": {"cpu": "64", "memory": "256Gi", "pods": "110"}}
+
+
+class OvertakenRun(ReferenceRun):
+    """Each action overtakes the syncs that the one before it has caused: they have read the cache, and have sent nothing yet.
+
+    A status that such a sync writes again after a conflict then replaces the user's.
+    """
+
+    _manager: ControllerManager | None = None
+
+    def _make_manager(self, handle: Handle, notify: Callable[[], None]) -> ControllerManager:
+        self._manager = super()._make_manager(handle, notify)
+        return self._manager
+
+    def perform(self, action: Action) -> Answer:
+        """Do one action of the step."""
+        return self.session.perform(action, partial(self._react, action))
+
+    def _react(self, action: Action) -> None:
+        if self._manager is None or self._step in COLD_STEPS:
+            return
+        # The API server deletes the Endpoints with their Service. If that event comes first, their controller creates them again.
+        is_service_deleted = isinstance(action, Delete) and action.kind == "Service"
+        for late in ([SERVICES], []) if is_service_deleted else ([],):
+            for _ in self._manager.sync(self._time):
+                pass
+            self._manager.update(self._time, late)
 
 
 class ContraryRun(ReferenceRun):
@@ -75,8 +113,6 @@ class ContraryRun(ReferenceRun):
         if BINDER in self.session.family.components:
             self._overtake_claim_worker()
         super()._start_components()
-        if self.session.family.controllers:
-            self._processes.start(CONTROLLER_MANAGER, self._make_manager)
         self._disturb_scheduler()
 
     def _make_manager(self, handle: Handle, notify: Callable[[], None]) -> ControllerManager:
@@ -103,29 +139,30 @@ class ContraryRun(ReferenceRun):
                 self.serve(merge(f"{PERSISTENT_VOLUMES.path(*key_of(volume))}/status", {"status": {"phase": "Available"}}))
 
     def _disturb_scheduler(self) -> None:
-        """Let another case add a node once the scheduler has decided.
+        """Let another case add a node and taint it, once the scheduler has decided.
 
         It then retries the pods that it has rejected. Its message counts the nodes, so it also writes their conditions anew.
         """
         if self.session.family.has_scheduler:
             self._processes.converge(syncs=True)
-            self._add_foreign_node()
+            # Some plugins, such as NodeAffinity, ignore a new node that does not suit, but no change of taints.
+            taint = {"key": "foreign", "effect": "PreferNoSchedule"}
+            self.handle(merge(NODES.path("", self._add_foreign_node()), {"spec": {"taints": [taint]}}))
             self._processes.converge(syncs=True)
 
-    def _add_foreign_node(self, *taints: Object) -> None:
-        """A pod that the limits of volumes have rejected waits for a CSINode, and not for a Node."""
+    def _add_foreign_node(self, *taints: Object) -> str:
+        """Return its name. A pod that the limits of volumes have rejected waits for a CSINode, and not for a Node."""
         self._foreign_nodes += 1
-        metadata = {
-            "name": f"{self.session.namespace}{FOREIGN}{self._foreign_nodes}",
-            "labels": dict.fromkeys(DOMAINS, "foreign"),
-        }
+        name = f"{self.session.namespace}{FOREIGN}{self._foreign_nodes}"
+        metadata = {"name": name, "labels": dict.fromkeys(DOMAINS, "foreign")}
         for kind, parts in (("Node", {"spec": {"taints": taints}, "status": ROOMY}), ("CSINode", {"spec": {"drivers": []}})):
             if kind in self.session.family.kinds:
                 self.handle(create(get_path(kind, ""), {"metadata": metadata} | parts))
+        return name
 
 
 class _ContrarySort(PrioritySort):
-    """Rejected pods of one priority wait in the order of their last attempts, which the events of other cases decide."""
+    """Rejected pods wait in the order of their backoffs, whatever their priorities. The events of other cases decide these."""
 
     def __init__(self) -> None:
         self._numbers: dict[str, int] = {}
@@ -134,7 +171,7 @@ class _ContrarySort(PrioritySort):
         """Pods that return to the queue are in the reverse order of their first arrival, and ahead of new ones."""
         number = self._numbers.get(pod.uid, 0)
         self._numbers.setdefault(pod.uid, len(self._numbers) + 1)
-        return super().queue_sort(pod), -number
+        return -number, super().queue_sort(pod)
 
 
 class _ContraryManager(ControllerManager):
@@ -168,7 +205,11 @@ def _make_contrary() -> dict[str, Controller]:
         endpoint_slices(OPTIONS, _pick_last, pick_slices=_pick_last_names, pick_families=_pick_last, bugs=AS_RELEASED),
         mirroring.ENDPOINT_SLICE_MIRRORING._replace(reconcile=partial(mirroring.reconcile, pick=_pick_last_names)),
         disruption._replace(watches=(*disruption.watches, Watched(PODS, _find_all_budgets))),
-        collector._replace(watches=tuple(each._replace(keys=partial(_omit_late, each.keys)) for each in collector.watches)),
+        collector._replace(
+            watches=tuple(each._replace(keys=partial(_omit_late, each.keys)) for each in collector.watches),
+            # A dependent with an owner of an unknown kind fails without end, so each further event doubles its backoff.
+            retries=Retries(longest_s=1),
+        ),
     )
     return {controller.name: with_events(controller) for controller in controllers}
 

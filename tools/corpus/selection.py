@@ -50,7 +50,7 @@ def choose(trials: Sequence[Trial], count: int) -> list[Trial]:
         elif index in checked:
             chosen.append(pool[index])
             covered.update(pool[index].goals)
-        elif length := count_steady_steps(pool[index], FURTHER[:2]):
+        elif length := count_steady_steps(pool[index], FURTHER[:3]):
             checked.add(index)
             pool[index] = pool[index].cut(length)
             heapq.heappush(heap, rank(index))

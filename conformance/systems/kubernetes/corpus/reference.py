@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
 from math import floor, inf
 from random import Random
-from typing import NamedTuple
+from typing import NamedTuple, cast
 
 import msgspec
 
@@ -42,14 +42,16 @@ from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.settings import Settings
-from kubeproof.impl.client.controller import Controller
+from kubeproof.impl.client.controller import Controller, Step
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Unrest
 from kubeproof.impl.client.requests import NAMESPACES, NODES, collection_of, create
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.client.view import View
 from kubeproof.impl.cloud import attach_detach
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
 from kubeproof.impl.controllers import all_controllers
+from kubeproof.impl.controllers.pod_garbage_collector import Missing
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.configuration import Configuration
@@ -98,9 +100,22 @@ def name_write(request: Request) -> str:
 
 @cache
 def find_controllers(family: Family, *, is_reversed: bool = False) -> list[Controller]:
-    """Return the reference's controllers of a family."""
+    """Return the reference's controllers of a family. With `is_reversed`, their ties go the other way."""
     attacher = attach_detach.controller(partial(sorted, reverse=is_reversed))
-    return [each for each in (*all_controllers(OPTIONS), ROLE_AGGREGATION, attacher) if get_flag_name(each) in family.controllers]
+    controllers = (*all_controllers(OPTIONS), ROLE_AGGREGATION, attacher)
+    return [_collect_late(each) if is_reversed else each for each in controllers if get_flag_name(each) in family.controllers]
+
+
+def _collect_late(controller: Controller) -> Controller:
+    """A node's quarantine lasts exactly two periods of the pod garbage collector, so its end races a pass. Let the pass win."""
+
+    def reconcile(view: View, missing: Missing | None, key: str, now: float) -> Step:
+        after = yield from cast("Step", controller.reconcile(view, missing, key, now))
+        assert after
+        since = cast("Missing", after.memory)
+        return after._replace(memory=tuple((name, time + 1 if time == now else time) for name, time in since))
+
+    return controller._replace(reconcile=reconcile) if controller.name == "pod-garbage-collector" else controller
 
 
 def make_settings(release: Release) -> Settings:
@@ -211,10 +226,13 @@ class ReferenceRun(Alone):
     def _start_components(self) -> None:
         family = self.session.family
         if family.controllers:
-            controllers = find_controllers(family, is_reversed=self._chance.seed % 3 > 0)
-            self._processes.start(CONTROLLER_MANAGER, partial(ControllerManager, controllers, release=self._release))
+            self._processes.start(CONTROLLER_MANAGER, self._make_manager)
         if family.has_scheduler:
             self._processes.start(SCHEDULER, self._make_scheduler)
+
+    def _make_manager(self, handle: Handle, notify: Callable[[], None]) -> ControllerManager:
+        controllers = find_controllers(self.session.family, is_reversed=self._chance.seed % 3 > 0)
+        return ControllerManager(controllers, handle, notify, release=self._release)
 
     def _make_scheduler(self, handle: Handle, notify: Callable[[], None]) -> SchedulerProcess:
         return SchedulerProcess(Random(self._chance.seed).choice, handle, notify, Configuration().with_release(self._release))
