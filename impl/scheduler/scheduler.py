@@ -43,6 +43,7 @@ PREEMPTION = "DefaultPreemption"
 UNKNOWN_CODE = 500
 """From this status code on, the outcome of a request is unknown, as if it had no response."""
 NO_RESPONSE = Response(504, {"message": "the request has timed out"})
+POD_IS_GONE = 'running PreBind plugin "VolumeBinding": binding volumes: pod does not exist any more'
 GONE = (404, 409)
 """These status codes mean that the object is deleted, or that another one has its name."""
 
@@ -292,6 +293,8 @@ class Scheduler:
         """Remove a pod, wherever it is. It may have got a node since its last state was observed."""
         self._queue.delete(pod)
         self._nominator.nominate(pod, "")
+        if self._awaits_volumes(pod):  # The next poll of its binding fails (volumebinding, checkBindings).
+            self._notify(Notice(_reference(pod), "FailedScheduling", "Scheduling", "Warning"), POD_IS_GONE, now)
         if pod.node_name or pod.is_terminating:  # It is no longer assumed, but its binding may still wait.
             self._end_binding(pod)
         if pod.node_name:

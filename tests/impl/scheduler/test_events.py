@@ -71,3 +71,25 @@ def test_a_forbidden_preemption_ends_the_turn_and_is_announced_when_it_succeeds(
     for _ in process.sync(1):
         pass
     assert [reason for _, reason, _, _ in events_about(client, "web")] == ["Preempted"]
+
+
+def test_a_pod_that_is_deleted_while_it_waits_for_its_volume_gets_a_warning() -> None:
+    client = Client()
+    client.create("default", in_default("serviceaccounts"))
+    client.create("a", NODES, status={"allocatable": {"cpu": "1", "pods": "10"}})
+    classes = "/apis/storage.k8s.io/v1/storageclasses"
+    client.create("late", classes, provisioner="example.com/disks", volumeBindingMode="WaitForFirstConsumer")
+    claim = {"storageClassName": "late", "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    client.create("data", in_default("persistentvolumeclaims"), spec=claim)
+    process = SchedulerProcess(min, client.server.handle, lambda: None)
+
+    def list_reasons(now: float) -> list[str]:
+        while process.update(now):
+            for _ in process.sync(now):
+                pass
+        return [reason for _, reason, *_ in events_about(client, "web")]
+
+    add_pod(client, "web", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    assert list_reasons(0) == []
+    client.send("DELETE", f"{PODS}/web")
+    assert list_reasons(1) == ["FailedScheduling"]
