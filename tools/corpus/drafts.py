@@ -16,6 +16,8 @@ Task = Iterable[list[Action]]
 Draft = list[list[Task]]
 Steps = Sequence[Sequence[Action]]
 ALTERNATIVES_MAX = 6
+AGED_SHARE = 0.1
+"""So many first cases wait for the second start of the components, since one may look only then, and only at old objects."""
 
 
 def copy_steps(steps: Steps) -> Draft:
@@ -35,7 +37,10 @@ class Drafts:
         """Begin with the first objects of a family, of which the main one is mostly edited."""
         *others, main = objects
         tasks = [self._create(value, self._random.choice((0, 0, 0, 1))) for value in others]
-        return self._extend([[*tasks, self._create(main, self._random.choice((0, 1, 2, 3, 5)))]])
+        draft = [[*tasks, self._create(main, self._random.choice((0, 1, 2, 3, 5)))]]
+        if self._random.random() < AGED_SHARE:
+            draft += [[] for _ in range(COLD_STEPS[1])]
+        return self._extend(draft)
 
     def vary(self, parent: Steps, focus: int, other: Steps) -> Draft:
         """Change a case in one of several ways, and let it go on."""
