@@ -1,7 +1,7 @@
 """Invalidates, and later deletes, the generated tokens of service accounts that nobody uses any more.
 
-The release makes a pass once a day, and each stage takes a year by default. So no served cluster runs this, and it only explains
-recorded writes. See kubernetes, pkg/controller/serviceaccount/legacy_serviceaccount_token_cleaner.go.
+The release makes a pass once a day, and each stage takes a year by default. So no served cluster runs this. It explains
+recorded writes, and runs in the corpus. See kubernetes, pkg/controller/serviceaccount/legacy_serviceaccount_token_cleaner.go.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 
-from kubeproof.impl.client.controller import Work, sent_unless_gone
+from kubeproof.impl.client.controller import Controller, Next, Step, Watched, Work, no_keys, sent_unless_gone
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, SECRETS, SERVICE_ACCOUNTS, Object, delete_by_name, get, merge
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import Key, View, by_namespace, key_of
@@ -19,11 +19,24 @@ from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.tokens import NAME, TYPE, UID
 
 CLEANER = "legacy-service-account-token-cleaner"
+FLAG_NAME = "legacy-serviceaccount-token-cleaner-controller"
 TRACKING = Key("kube-system", "kube-apiserver-legacy-service-account-token-tracking")
 """This ConfigMap says since when the API servers note the use of tokens."""
 LAST_USED = "kubernetes.io/legacy-token-last-used"
 INVALID_SINCE = "kubernetes.io/legacy-token-invalid-since"
 DAY_S = 24 * 3600
+
+
+def legacy_token_cleaner(period_s: float) -> Controller:
+    """Return the controller. No change wakes it, and a write that has failed waits for the next pass."""
+
+    def reconcile(view: View, _memory: None, _key: str, now: float) -> Step:
+        for secret in view.all(SECRETS):
+            yield from clean_token(view, key_of(secret), period_s, now)
+        return Next(after_s=DAY_S)
+
+    watches = tuple(Watched(resource, no_keys) for resource in (SECRETS, SERVICE_ACCOUNTS, PODS))
+    return Controller(CLEANER, watches, reconcile, ("tokens",), flag_name=FLAG_NAME)
 
 
 def clean_token(view: View, key: Key, period_s: float, now: float) -> Work:

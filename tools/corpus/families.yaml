@@ -332,6 +332,25 @@ families:
           type: kubernetes.io/service-account-token
     later: [*config-map, {kind: Secret, metadata: {name: other}}]
 
+  legacy-tokens:
+    cases: 30
+    files: [controllers/legacy_tokens]
+    starts:
+      - - &lister {kind: ServiceAccount, metadata: {name: robot}, secrets: [{name: token}]}
+        - &token
+          kind: Secret
+          metadata: &token-metadata {name: token, annotations: {kubernetes.io/service-account.name: robot}}
+          type: kubernetes.io/service-account-token
+      - [*lister, {<<: *token, metadata: {<<: *token-metadata, labels: {kubernetes.io/legacy-token-invalid-since: "{day -1}"}}}]
+      # In each of the following, a pod names the token in another way.
+      - [*lister, *token, {<<: *pod, spec: {containers: *containers, imagePullSecrets: [{name: token}]}}]
+      - [*lister, *token, {<<: *pod, spec: {containers: [{name: app, image: "app:1", envFrom: [{secretRef: {name: token}}]}]}}]
+      - [*lister, *token, {<<: *pod, spec: {containers: *containers, volumes: [{name: token, secret: {secretName: token}}]}}]
+      - - *lister
+        - *token
+        - {<<: *pod, spec: {containers: *containers, volumes: [{name: share, azureFile: {secretName: token, shareName: web}}]}}
+    later: [{kind: Secret, metadata: {name: other}}, {<<: *pod, metadata: {name: d}, spec: {containers: *containers, nodeSelector: {secretName: token}}}]
+
   roles:
     cases: 12
     files: [controllers/role_aggregation]

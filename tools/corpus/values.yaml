@@ -228,6 +228,9 @@ examples:
     - {scopeName: CrossNamespacePodAffinity, operator: Exists}
   LimitRangeItem.type: [Container, Pod, PersistentVolumeClaim]
   secrets: [{name: token}, {name: other}]
+  secretName: &secrets [token, other]
+  LocalObjectReference.name: *secrets
+  SecretEnvSource.name: *secrets
   ClusterRole.rules:
     - {apiGroups: [""], resources: [pods], verbs: [get]}
     - {apiGroups: [apps], resources: [deployments], verbs: [get, list]}
@@ -321,6 +324,8 @@ entries:
   kubernetes.io/service-name: [web, other]
   kubernetes.io/service-account.name: [robot, default, other]
   kubernetes.io/service-account.uid: ["{uid ServiceAccount/robot}", former]
+  kubernetes.io/legacy-token-last-used: &days ["{day -2}", "{day -1}", "{day 0}", "{day 1}", "2020-13-01", never]
+  kubernetes.io/legacy-token-invalid-since: *days
   kubeproof.io/usage:
     - cpu=0,memory=0
     - cpu=100m,memory=100Mi

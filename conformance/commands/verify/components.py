@@ -216,7 +216,7 @@ COMPONENTS = (
         source="controllers/legacy_tokens.py",
         specifications="",
         failover=NO_CRASH,
-        comparison="tests/conformance/systems/kubernetes/explain/probed/legacy-tokens.*",
+        comparison=f"{REAL}corpus/legacy-tokens.*",
         controllers="legacy-service-account-token-cleaner",
     ),
     Component(

@@ -35,7 +35,7 @@ CONCERNS = {
 """The kinds whose objects make the components of a family act, or change what they do in other namespaces.
 
 Any other family runs alone: the garbage collector acts on everything, every case has a namespace that gets a service account, the
-steps of CronJobs follow the minutes, and topology hints follow all nodes.
+steps of CronJobs follow the minutes, topology hints follow all nodes, and an old release has no cleaner of legacy tokens.
 """
 CASES_MAX = 60
 """When the components start, they get the work of all cases at the same moment. So much of it takes two or three seconds."""

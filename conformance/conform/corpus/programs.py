@@ -16,8 +16,9 @@ from kubeproof.conformance.operators.harness.environment import prepare_launch
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.operators.harness.replacement import TAINT_EVICTION
-from kubeproof.conformance.systems.kubernetes.corpus.families import FLAGS
+from kubeproof.conformance.systems.kubernetes.corpus.families import CLEAN_UP_FLAG, CLEAN_UP_PERIOD_S, FLAGS
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+from kubeproof.impl.controllers import legacy_tokens
 from kubeproof.impl.release import Release
 
 INDEXING = "daemonset-controller"
@@ -42,8 +43,11 @@ class Programs(NamedTuple):
         controllers = sorted({*components} - {SCHEDULER})
         if TAINT_EVICTION in controllers:
             controllers.append(INDEXING)
+        flags = [f"--{flag}={value}" for flag, value in FLAGS.items()]
+        if legacy_tokens.FLAG_NAME in controllers:  # A release without this controller would reject its flag.
+            flags.append(f"--{CLEAN_UP_FLAG}={CLEAN_UP_PERIOD_S}s")
         if controllers and self.controller_manager:
-            yield _complete(self.controller_manager, controllers, [f"--{flag}={value}" for flag, value in FLAGS.items()])
+            yield _complete(self.controller_manager, controllers, flags)
         if SCHEDULER in components:
             yield _complete(self.scheduler, [SCHEDULER], [])
 

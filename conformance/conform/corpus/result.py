@@ -52,7 +52,7 @@ from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES, CaseMismatch
-from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, FLAGS
+from kubeproof.conformance.systems.kubernetes.corpus.families import CLEAN_UP_FLAG, FAMILIES, FLAGS
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -264,7 +264,7 @@ class _Check:
     def _find_flags(self, family: str) -> list[str]:
         """Return the flags that keep a difference in a family from counting. Those of the corpus override the user's."""
         flags = find_concerning_flags(self._subject.command, FAMILIES[family].components)
-        return [] if self._is_demanded else [flag for flag in flags if flag.removeprefix("--") not in FLAGS]
+        return [] if self._is_demanded else [flag for flag in flags if flag.removeprefix("--") not in {*FLAGS, CLEAN_UP_FLAG}]
 
     def _note_flags(self, flags: str, deviations: Sequence[Deviation]) -> None:
         """Add the gap of the cases that differ under the same flags, and list their differences."""

@@ -31,13 +31,13 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
     STEP_S,
     Case,
     Moments,
+    Object,
     Observation,
     Recording,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import EARLY_S, LATE_S, NEAR_END_S
-from kubeproof.conformance.systems.kubernetes.corpus.families import HINTS, PRIORITY_CLASSES, SHARED_NODES
 from kubeproof.conformance.systems.kubernetes.corpus.reference import FIRST_SECOND, SLOW_REQUESTS_S
-from kubeproof.impl.client.requests import NAMESPACES, create
+from kubeproof.impl.client.requests import NAMESPACES, create, merge
 
 SAMPLE_S = 0.02
 CALM_FOR_S = 0.5
@@ -114,11 +114,9 @@ class Stage:
 
     def prepare(self) -> None:
         """Create what the cases count on. Admission waits for a namespace that it does not know yet, so these come early."""
-        for value in PRIORITY_CLASSES:
-            self._create("/apis/scheduling.k8s.io/v1/priorityclasses", value)
-        if any(tenant.case.family == HINTS for tenant in self._tenants):
-            for value in SHARED_NODES:
-                self._create("/api/v1/nodes", value)
+        for family in sorted({tenant.session.family for tenant in self._tenants}):
+            for path, value in family.list_shared():
+                self._create(path, value)
         for tenant in self._tenants:
             if "Namespace" not in tenant.session.family.kinds:
                 self._create_namespace(tenant)
@@ -292,9 +290,14 @@ class Stage:
     def _create_namespace(self, tenant: Tenant) -> None:
         self._create(NAMESPACES.path(""), {"metadata": {"name": tenant.session.namespace}})
 
-    def _create(self, path: str, value: dict[str, object]) -> None:
-        if (code := self._server.send(create(path, value)).code) != 201:
-            raise Inconclusive(f"the API server responds to POST {path} with {code}")
+    def _create(self, path: str, value: Object) -> None:
+        request = create(path, value)
+        code = self._server.send(request).code
+        if code == 409:  # Another family shares this object, or the API server has created it at its start.
+            request = merge(f"{path}/{value['metadata']['name']}", value)
+            code = self._server.send(request).code
+        if code >= 300:
+            raise Inconclusive(f"the API server responds to {request.method} {request.path} with {code}")
 
 
 def _shorten(moment: float) -> float:

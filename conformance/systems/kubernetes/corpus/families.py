@@ -5,13 +5,14 @@ Only the components of a family run, so whatever changes is their work or the ca
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from kubeproof.impl.apiserver.registry.kinds import KINDS as ALL_KINDS
-from kubeproof.impl.client.requests import Object, Resource
+from kubeproof.impl.client.requests import CONFIG_MAPS, NAMESPACES, NODES, Object, Resource
 from kubeproof.impl.control_plane.names import SCHEDULER
-from kubeproof.impl.controllers import Options
+from kubeproof.impl.controllers import Options, legacy_tokens
 
 DISABLED_PLUGINS = frozenset({"ServiceAccount", "TaintNodesByCondition"})
 """These admission plugins would need controllers that do not run."""
@@ -29,6 +30,9 @@ OPTIONS = Options(time_zones=ZoneInfo)._replace(
     **{flag.replace("-", "_"): int(value.removesuffix("s")) for flag, value in FLAGS.items()}  # type: ignore[arg-type]
 )
 """The same for the reference."""
+CLEAN_UP_FLAG = "legacy-service-account-token-clean-up-period"
+CLEAN_UP_PERIOD_S = 44
+"""The cleaner of legacy tokens works only when it starts. At its second start, the tokens of the first three steps are so old."""
 PRIORITY_CLASSES: tuple[Object, ...] = (
     {"metadata": {"name": "low"}, "value": 10},
     {"metadata": {"name": "high"}, "value": 1000},
@@ -53,6 +57,9 @@ SHARED_NODES = (
     _make_node("control", {"node-role.kubernetes.io/control-plane": ""}, "16"),
 )
 """Two zones have the same capacity, since the last two nodes do not count."""
+LEGACY_TOKENS = "legacy-tokens"
+_TRACKING = {"metadata": legacy_tokens.TRACKING._asdict(), "data": {"since": "2020-01-01"}}
+"""The cleaner does nothing in a cluster that has not tracked the use of tokens for a whole day."""
 
 
 class Family(NamedTuple):
@@ -71,6 +78,16 @@ class Family(NamedTuple):
     def controllers(self) -> tuple[str, ...]:
         """The components that kube-controller-manager runs."""
         return tuple(name for name in self.components if name != SCHEDULER)
+
+    def list_shared(self) -> Iterator[tuple[str, Object]]:
+        """Yield the objects that all its cases count on, each after the path of its collection."""
+        if "Pod" in self.kinds:
+            yield from (("/apis/scheduling.k8s.io/v1/priorityclasses", value) for value in PRIORITY_CLASSES)
+        if self.name == HINTS:
+            yield from ((NODES.path(""), value) for value in SHARED_NODES)
+        if self.name == LEGACY_TOKENS:
+            yield NAMESPACES.path(""), {"metadata": {"name": legacy_tokens.TRACKING.namespace}}
+            yield CONFIG_MAPS.path(legacy_tokens.TRACKING.namespace), _TRACKING
 
 
 def _declare(name: str, controllers: str, kinds: str, *, has_scheduler: bool = False) -> Family:
@@ -111,6 +128,7 @@ FAMILIES = {
             "serviceaccount serviceaccount-token root-ca-certificate-publisher",
             "Namespace ServiceAccount Secret ConfigMap",
         ),
+        _declare(LEGACY_TOKENS, "legacy-serviceaccount-token-cleaner", "ServiceAccount Secret Pod"),
         _declare("roles", "clusterrole-aggregation", "ClusterRole"),
         _declare("autoscalers", "horizontal-pod-autoscaler", "HorizontalPodAutoscaler ReplicaSet Pod"),
         _declare("scheduler", "", "Pod Node PodDisruptionBudget Service", has_scheduler=True),

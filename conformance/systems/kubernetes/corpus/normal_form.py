@@ -9,8 +9,9 @@
 | `{attachment HANDLE DRIVER NODE}` | the name of the VolumeAttachment of that disk and that node, which is a hash of the three |
 | `{step 2}` | any time within that step |
 | `{seconds ago 300}` | a time before the case began |
+| `{day -1}` | the date of the day before the one on which it began, as the labels of a legacy token have it |
 | `Y3JlZGVudGlhbA==` | a token or a certificate. It is valid in a Secret, as it is `credential` in base64 |
-| `{minute 1}` | the minute after the one in which it began, as the name of a CronJob's Job has it |
+| `{minute 1}` | the minute after the one in which the case began, as the name of a CronJob's Job has it |
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Object
 from kubeproof.impl.client.times import seconds, timestamp
+from kubeproof.impl.controllers.legacy_tokens import DAY_S
 
 OWN = "zzns"
 _OWN_IN_SECRET = b64encode(OWN.encode()).decode()
@@ -33,6 +35,8 @@ NO_UID = "00000000-0000-0000-0000-000000000000"
 PREFIX_MAX, SUFFIX_LENGTH = 58, 5
 HISTORY_S = 10**6
 """An earlier time is no placeholder's, and stays as it is."""
+NEAR_DAYS = range(-9, 10)
+"""Only these days have a placeholder."""
 CREDENTIAL = "Y3JlZGVudGlhbA=="
 CREDENTIAL_KEYS, CREDENTIAL_LENGTH_MIN = ("token", "ca.crt"), 40
 """A shorter value of these keys is one that the case has written."""
@@ -55,11 +59,12 @@ UNORDERED = frozenset(
 _CHOSEN = re.compile(
     r"(?P<uid>[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12})"
     r"|(?P<time>\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)"
+    r'|(?<=")(?P<day>\d{4}-\d\d-\d\d)(?=")'
     r"|(?<=-)(?P<minute>[23]\d{7})\b"
     r"|(?P<address>10\.96\.\d+\.\d+)"
     r'|(?<=odePort":)(?P<port>\d+)'
 )
-_PLACEHOLDER = re.compile(r'\{(uid|hash|attachment) ([^{}"]+)\}|\{(step|seconds ago|minute) (-?\d{1,9})\}')
+_PLACEHOLDER = re.compile(r'\{(uid|hash|attachment) ([^{}"]+)\}|\{(step|seconds ago|minute|day) (-?\d{1,9})\}')
 
 
 def encode(value: Any) -> str:
@@ -156,6 +161,8 @@ class Placeholders:
                 if time >= self.starts[0]:
                     return f"{{step {bisect_right(self.starts, time) - 1}}}"
                 return f"{{seconds ago {self.starts[0] - time}}}" if self.starts[0] - time < HISTORY_S else text
+            case "day":
+                return next((f"{{day {number}}}" for number in NEAR_DAYS if self._format_day(number) == text), text)
             case "minute":
                 return f"{{minute {int(text) - self.starts[0] // 60}}}"
             case "address":
@@ -172,9 +179,14 @@ class Placeholders:
                 return self._name_attachment(found[2].replace(OWN, self._namespace))
             case "minute":
                 return str(self.starts[0] // 60 + int(found[4]))
+            case "day":
+                return self._format_day(int(found[4])) if int(found[4]) in NEAR_DAYS else found[0]
             case "step":
                 return timestamp(self.starts[max(0, min(int(found[4]), len(self.starts) - 1))])
         return timestamp(self.starts[0] - int(found[4]))
+
+    def _format_day(self, number: int) -> str:
+        return timestamp(self.starts[0] + number * DAY_S).partition("T")[0]
 
 
 def _tidy(value: Any, unordered: frozenset[str], name: str = "") -> Any:

@@ -25,13 +25,11 @@ from kubeproof.conformance.systems.kubernetes.corpus.case import (
     Observation,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.families import (
+    CLEAN_UP_PERIOD_S,
     DISABLED_PLUGINS,
     FAMILIES,
-    HINTS,
     KINDS,
     OPTIONS,
-    PRIORITY_CLASSES,
-    SHARED_NODES,
     Family,
 )
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
@@ -45,12 +43,13 @@ from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.controller import Controller, Step
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import Handle, Unrest
-from kubeproof.impl.client.requests import NAMESPACES, NODES, collection_of, create
+from kubeproof.impl.client.requests import NAMESPACES, collection_of, create
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import View
 from kubeproof.impl.cloud import attach_detach
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, get_flag_name
 from kubeproof.impl.controllers import all_controllers
+from kubeproof.impl.controllers.legacy_tokens import legacy_token_cleaner
 from kubeproof.impl.controllers.pod_garbage_collector import Missing
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.release import Release
@@ -102,7 +101,7 @@ def name_write(request: Request) -> str:
 def find_controllers(family: Family, *, is_reversed: bool = False) -> list[Controller]:
     """Return the reference's controllers of a family. With `is_reversed`, their ties go the other way."""
     attacher = attach_detach.controller(partial(sorted, reverse=is_reversed))
-    controllers = (*all_controllers(OPTIONS), ROLE_AGGREGATION, attacher)
+    controllers = (*all_controllers(OPTIONS), ROLE_AGGREGATION, attacher, legacy_token_cleaner(CLEAN_UP_PERIOD_S))
     return [_collect_late(each) if is_reversed else each for each in controllers if get_flag_name(each) in family.controllers]
 
 
@@ -182,10 +181,8 @@ class ReferenceRun(Alone):
         self.session.begin(self._time)
         if self._step == 0:
             self.handle(create(NAMESPACES.path(""), {"metadata": {"name": self.session.namespace}}))
-            for value in PRIORITY_CLASSES if "Pod" in self.session.family.kinds else ():
-                self.handle(create("/apis/scheduling.k8s.io/v1/priorityclasses", value))
-            for value in SHARED_NODES if self.session.family.name == HINTS else ():
-                self.handle(create(NODES.path(""), value))
+            for path, value in self.session.family.list_shared():
+                self.handle(create(path, value))
         if self._step in COLD_STEPS:
             self._processes.stop(CONTROLLER_MANAGER)
             self._processes.stop(SCHEDULER)

@@ -55,3 +55,11 @@ def test_a_program_that_never_rests_does_not_prolong_its_step_for_ever(monkeypat
 def test_the_rate_limit_of_the_user_does_not_delay_a_case():
     [program] = recorder.Programs(("true", "--kube-api-qps=5")).list_commands(["job-controller"])
     assert [word for word in program.command if word.startswith("--kube-api-qps")][-1] == "--kube-api-qps=1000"
+
+
+@pytest.mark.parametrize(
+    ("controller", "has_flag"), [("job-controller", False), ("legacy-serviceaccount-token-cleaner-controller", True)]
+)
+def test_only_the_cleaner_of_tokens_gets_a_flag_that_old_releases_lack(controller, has_flag):
+    [program] = recorder.Programs(("true",)).list_commands([controller])
+    assert ("--legacy-service-account-token-clean-up-period=44s" in program.command) is has_flag

@@ -35,6 +35,14 @@ def test_a_time_is_reduced_to_its_step(placeholders, offset, placeholder):
     assert placeholders.fill(placeholder) == timestamp(START + (0 if offset == 16 else offset))
 
 
+@pytest.mark.parametrize(
+    ("date", "placeholder"), [("2027-01-15", "{day 0}"), ("2027-01-14", "{day -1}"), ("2020-01-01", "2020-01-01")]
+)
+def test_a_near_date_is_counted_from_the_first_day(placeholders, date, placeholder):
+    assert placeholders.normalise("Secret", {"metadata": {"labels": {"used": date}}})["metadata"]["labels"]["used"] == placeholder
+    assert placeholders.fill(placeholder) == date
+
+
 def test_a_deletion_has_the_step_in_which_it_was_asked_for(placeholders):
     metadata = {"deletionTimestamp": timestamp(START + 31), "deletionGracePeriodSeconds": 30}
     assert placeholders.normalise("Pod", {"metadata": metadata})["metadata"]["deletionTimestamp"] == "{step 0}"
