@@ -20,7 +20,7 @@ CONCERNS = {
     "replicaset": {"ReplicaSet", "ReplicationController"},
     "deployment": {"Deployment"},
     "endpoints": {"Service", "Endpoints", "Node"},
-    "disruption": {"PodDisruptionBudget"},
+    "disruption": {"PodDisruptionBudget", "Pod"},
     "quota": {"ResourceQuota"},
     "volumes": {"PersistentVolume", "PersistentVolumeClaim", "Pod"},
     "attachments": {"Node", "Pod", "VolumeAttachment"},

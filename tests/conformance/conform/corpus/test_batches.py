@@ -23,6 +23,7 @@ def test_what_concerns_a_family_is_among_its_kinds():
         ("deployment", "replicaset", False),
         ("replicaset", "autoscalers", False),
         ("scheduler", "job", False),
+        ("disruption", "daemonset", False),
         ("roles", "collector", False),
         ("accounts", "job", False),
     ],
