@@ -182,7 +182,9 @@ def _watched_resource(owner: Object) -> Resource | None:
 def _scalable(owner: Object) -> Generator[Request, Response, Resource]:
     prefix = f"/apis/{owner['apiVersion']}" if "/" in owner["apiVersion"] else f"/api/{owner['apiVersion']}"
     response = yield get(prefix)
-    resources = {each["name"]: each["kind"] for each in response.body.get("resources") or ()}
+    if response.code != 200:  # For an unknown group, the body is plain text.
+        raise NotCountable(f"no matches for kind {owner['kind']} in version {owner['apiVersion']}")
+    resources = {each["name"]: each["kind"] for each in response.body["resources"]}
     for name, kind in resources.items():
         if kind == owner["kind"] and f"{name}/scale" in resources:
             return Resource(prefix, name)

@@ -62,10 +62,11 @@ def test_pods_without_a_controller(spec: Any, allowed: int) -> None:
     assert counts(bench)[3] == allowed
 
 
-def test_owner_that_cannot_be_scaled() -> None:
+@pytest.mark.parametrize("api_version", ["v1", "v7", "example.com/v1"])
+def test_owner_that_cannot_be_scaled(api_version: str) -> None:
     bench = Bench(DISRUPTION)
     bench.create("PodDisruptionBudget", "web", spec={"maxUnavailable": 1, "selector": SELECTOR})
-    owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "x", "uid": "x", "controller": True}
+    owner = {"apiVersion": api_version, "kind": "ConfigMap", "name": "x", "uid": "x", "controller": True}
     bench.create("Pod", "a", metadata={"labels": {"app": "web"}, "ownerReferences": [owner]}, spec=POD)
     assert conditions(bench.get("PodDisruptionBudget", "web")) == {"DisruptionAllowed": "False SyncFailed"}
 
