@@ -21,9 +21,9 @@ from kubeproof.impl.release import Release
 
 PERIOD_S = 20
 QUARANTINE_S = 40
-"""A node is read so long after a pass has missed it."""
+"""The time from a pass that finds a node missing from the cache until the API server is asked for that node."""
 Missing = tuple[tuple[str, float], ...]
-"""The nodes in quarantine, with the time of the pass that has missed them."""
+"""The nodes in quarantine, each with the time at which its quarantine began."""
 
 
 def pod_garbage_collector(options: Options, fixes: Fixes = NO_FIXES) -> Controller:

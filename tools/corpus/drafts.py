@@ -17,7 +17,7 @@ Draft = list[list[Task]]
 Steps = Sequence[Sequence[Action]]
 ALTERNATIVES_MAX = 6
 AGED_SHARE = 0.1
-"""So many first cases wait for the second start of the components, since one may look only then, and only at old objects."""
+"""The share of first cases that last until the components start again. A controller may act only then, and on old objects."""
 
 
 def copy_steps(steps: Steps) -> Draft:

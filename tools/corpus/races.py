@@ -25,6 +25,7 @@ from kubeproof.impl.client.requests import (
     PODS,
     SERVICES,
     Object,
+    Resource,
     create,
     get,
     merge,
@@ -79,11 +80,14 @@ class OvertakenRun(ReferenceRun):
         if self._manager is None or self._step in COLD_STEPS:
             return
         # The API server deletes the Endpoints with their Service. If that event comes first, their controller creates them again.
-        is_service_deleted = isinstance(action, Delete) and action.kind == "Service"
-        for late in ([SERVICES], []) if is_service_deleted else ([],):
-            for _ in self._manager.sync(self._time):
-                pass
-            self._manager.update(self._time, late)
+        if isinstance(action, Delete) and action.kind == "Service":
+            self._sync_and_observe(self._manager, late=[SERVICES])
+        self._sync_and_observe(self._manager, late=[])
+
+    def _sync_and_observe(self, manager: ControllerManager, late: Sequence[Resource]) -> None:
+        for _ in manager.sync(self._time):
+            pass
+        manager.update(self._time, late)
 
 
 class ContraryRun(ReferenceRun):

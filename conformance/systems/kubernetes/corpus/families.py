@@ -32,7 +32,7 @@ OPTIONS = Options(time_zones=ZoneInfo)._replace(
 """The same for the reference."""
 CLEAN_UP_FLAG = "legacy-service-account-token-clean-up-period"
 CLEAN_UP_PERIOD_S = 44
-"""The cleaner of legacy tokens works only when it starts. At its second start, the tokens of the first three steps are so old."""
+"""The cleaner of legacy tokens makes a pass only when it starts. At its second start, only early tokens are older than this."""
 PRIORITY_CLASSES: tuple[Object, ...] = (
     {"metadata": {"name": "low"}, "value": 10},
     {"metadata": {"name": "high"}, "value": 1000},
