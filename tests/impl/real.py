@@ -13,11 +13,11 @@ CLOUD_THEMES = ("cloud", "route-", "service-")
 """The traces of cloud-controller-manager are among those of the other controllers, and their names start so."""
 
 
-def for_each_trace(component, is_wanted=lambda _name: True, every=1):
+def for_each_trace(component, is_wanted=lambda _name: True):
     """Parametrize the argument `path` of a test with the traces of a component."""
     paths = [path for path in sorted((REAL / component).glob("*.gz")) if is_wanted(path.name)]
     assert paths
-    return pytest.mark.parametrize("path", paths[::every], ids=lambda path: path.name.partition(".")[0])
+    return pytest.mark.parametrize("path", paths, ids=lambda path: path.name.partition(".")[0])
 
 
 def check_trace(path):

@@ -208,7 +208,7 @@ COMPONENTS = (
         source="controllers/tokens.py",
         specifications="accounts",
         failover="scripted-default-account",
-        comparison=f"{RECORDED}token-*",
+        comparison=f"{REAL}corpus/accounts.*",
         controllers="service-account-controller tokens-controller",
     ),
     Component(

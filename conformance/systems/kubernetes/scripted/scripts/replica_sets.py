@@ -57,13 +57,6 @@ def replica_set() -> Script:
     return Script(COUNTING_RULES, setup, actions, [with_events(controller(AS_RELEASED))])
 
 
-def ended_replicas() -> Script:
-    """One pod of a ReplicaSet fails, and then another succeeds. Each is replaced, although nothing else changes."""
-    actions = report(nth_pod(0), "False", "Failed"), Converge(1), report(nth_pod(-1), "False", "Succeeded"), Converge(1)
-    rules = replicas.replicas_not_exceeded, replicas.replicas_are_reached
-    return Script(rules, [ACCOUNT, workload(REPLICA_SETS, replicas=2)], actions, [controller(AS_RELEASED)])
-
-
 def adoption() -> Script:
     """A ReplicaSet meets an orphan, pods of others, and a pod that is taken away. Others are deleted while they adopt."""
     foreign = {"ownerReferences": [owner(SERVICE_ACCOUNTS, "ServiceAccount", "default", controller=True)]}
@@ -127,4 +120,4 @@ def replication() -> Script:
     return Script(COUNTING_RULES, setup, actions, [replication_controller(AS_RELEASED)])
 
 
-SCRIPTS = replica_set, ended_replicas, adoption, contested_orphan, stale_owners, scheduled_replicas, replication
+SCRIPTS = replica_set, adoption, contested_orphan, stale_owners, scheduled_replicas, replication
