@@ -37,7 +37,7 @@ class Drafts:
         """Begin with the first objects of a family, of which the main one is mostly edited."""
         *others, main = objects
         tasks = [self._create(value, self._random.choice((0, 0, 0, 1))) for value in others]
-        draft = [[*tasks, self._create(main, self._random.choice((0, 1, 2, 3, 5)))]]
+        draft: Draft = [[*tasks, self._create(main, self._random.choice((0, 1, 2, 3, 5)))]]
         if self._random.random() < AGED_SHARE:
             draft += [[] for _ in range(COLD_STEPS[1])]
         return self._extend(draft)
