@@ -42,7 +42,7 @@ def _delete_duplicates(
     kept = pick(highest, len(highest))[-1]
     hash_ = labels_of(kept)[REVISION_LABEL]
     pods = yield from claim(daemon_set, DAEMON_SETS, PODS, candidates(view, PODS, daemon_set))
-    relabelled = [pod for pod in pods if labels_of(pod).get(REVISION_LABEL) != hash_]
+    relabelled = [pod for pod in pods if labels_of(pod).get(REVISION_LABEL, "") != hash_]
     for pod in pick(relabelled, len(relabelled)):
         yield from sent(merge(PODS.path(*key_of(pod)), {"metadata": {"labels": {REVISION_LABEL: hash_}}}))
     duplicates = [revision for revision in equal if revision is not kept]

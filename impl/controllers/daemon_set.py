@@ -210,8 +210,9 @@ def _twins(daemons: Daemons, running: Sequence[Object]) -> list[Object]:
     """All pods of a node but the oldest. With a surge there may be an old and a new one, until the new one is available."""
     if not surge_of(daemons):
         return [*running[1:]]
-    new = [pod for pod in running if daemons.is_new(pod)]
-    old = [pod for pod in running if not daemons.is_new(pod)]
+    # Unlike the rolling update, this ignores a pod's generation, and takes a missing hash for an empty one (podsShouldBeOnNode).
+    new = [pod for pod in running if labels_of(pod).get(REVISION_LABEL, "") == daemons.hash]
+    old = [pod for pod in running if pod not in new]
     goes = new and old and (not is_ready(old[0]) or daemons.is_available(new[0]))
     return [*new[1:], *old[0 if goes else 1 :]]
 

@@ -123,6 +123,17 @@ def test_an_old_pod_of_a_deleted_node_stops_a_surge():
     assert (done.writes, done.has_failed) == (["PUT daemonsets/web/status"], True)
 
 
+@pytest.mark.parametrize(("hash_", "labels"), [("new", {REVISION_LABEL: "new"}), ("", {})])
+def test_only_the_hash_tells_which_of_two_pods_on_a_node_is_new(hash_, labels):
+    present_generation = new_pod(WEB, "other", "a")["metadata"]["labels"]
+    spec = new_pod(WEB, hash_, "a")["spec"] | {"nodeName": "a"}
+    old = make_pod("old", "unready", WEB, metadata={"labels": present_generation, "creationTimestamp": ago(7200)}, spec=spec)
+    new = make_pod("new", "", WEB, metadata={"labels": labels}, spec=spec)
+    revision = edit(NEW, metadata={"labels": {REVISION_LABEL: hash_}})
+    done = sync(DAEMON_SET, SURGING, revision, NODES[0], old, new)
+    assert [write for write in done.writes if write.startswith("DELETE")] == ["DELETE pods/old"]
+
+
 def test_a_pod_that_only_avoids_a_node_has_no_target():
     pod = new_pod(WEB, "new", "a")
     pod["spec"]["affinity"]["nodeAffinity"][REQUIRED]["nodeSelectorTerms"][0]["matchFields"][0]["operator"] = "NotIn"
