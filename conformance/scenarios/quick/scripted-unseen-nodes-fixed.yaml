@@ -3,4 +3,4 @@ system: scripted
 options: {script: unseen-nodes, fixed: true}
 expected: holds
 distinct:
-  - {size: {}, states: 36, since: 1.34}
+  - {size: {}, states: 35, since: 1.34}

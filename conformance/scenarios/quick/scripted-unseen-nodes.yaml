@@ -3,4 +3,4 @@ system: scripted
 options: {script: unseen-nodes}
 expected: holds
 distinct:
-  - {size: {}, states: 40, since: 1.34}
+  - {size: {}, states: 39, since: 1.34}
