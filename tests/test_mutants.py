@@ -129,7 +129,10 @@ def test_families_of_checks_share_the_time() -> None:
 
 @pytest.mark.parametrize(
     "table",
-    [ROOT / f"benchmarks/mutants/{name}.tsv" for name in ("unsafe", "drawn", "blind", "upstream", "upstream_drawn", "harmless")],
+    [
+        ROOT / f"benchmarks/mutants/{name}.tsv"
+        for name in ("unsafe", "drawn", "blind", "upstream", "upstream_drawn", "upstream_controllers", "harmless")
+    ],
     ids=lambda path: path.stem,
 )
 def test_the_listed_mutants_still_fit_the_source(table: Path) -> None:

@@ -12,9 +12,10 @@ executes, which is right only while impl/ and the checks are unchanged.
 
 main_job.py tells for each mistake of such a table whether `make verify` reports a violation. It needs no measurement.
 upstream.tsv has real, fixed bugs of etcd and Kubernetes, each with its public reference. upstream_drawn.tsv has twenty more,
-which were drawn from release notes, changelogs and commits in the order of a hash. That a line reproduces its bug is
-model-labelled, and some do so only approximately. blind.tsv has 30 model-labelled safety mistakes, which were written from impl/
-and models/ alone. harmless.tsv has ten edits that should violate no property. A measurement makes these trials much shorter.
+which were drawn from release notes, changelogs and commits in the order of a hash. upstream_controllers.tsv has twenty of the
+controllers and the scheduler, which were drawn likewise from release notes. That a line reproduces its bug is model-labelled, and
+some do so only approximately. blind.tsv has 30 model-labelled safety mistakes, which were written from impl/ and models/ alone.
+harmless.tsv has ten edits that should violate no property. A measurement makes these trials much shorter.
 
     python -m benchmarks.mutants.main_job benchmarks/mutants/upstream.tsv --full
     python -m benchmarks.mutants.coverage --quick
