@@ -201,6 +201,13 @@ def test_a_duplicate_revision_is_labelled_and_then_deleted_after_its_pods_are_re
     assert [body["metadata"]["labels"][REVISION_LABEL] for body in done.bodies[:2]] == ["twin", "new"]
 
 
+def test_a_pod_without_a_hash_is_not_relabelled_with_an_empty_one():
+    kept = edit(NEW, metadata={"labels": {REVISION_LABEL: ""}})
+    pod = make_pod("bare", "", WEB, spec=new_pod(WEB, "", "a")["spec"] | {"nodeName": "a"})
+    done = sync(DAEMON_SET, WEB, kept, make_revision("twin", 1), NODES[0], pod)
+    assert done.writes[0] == "DELETE controllerrevisions/twin"
+
+
 @pytest.mark.parametrize(
     ("code", "taken", "counted", "collisions", "has_failed"),
     [(409, NEW, 0, None, False), (409, OLD, 0, 1, True), (409, OLD, 1, None, True), (400, OLD, 0, None, True)],
