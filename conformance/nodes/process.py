@@ -70,12 +70,13 @@ class Process:
 
     def exchange(self, lines: Sequence[bytes]) -> list[bytes]:
         """Send these lines without waiting in between, and return the response to each."""
-        self._surplus += self._read_lines()
+        if self._poll.poll(0):
+            self._surplus += self._read_lines()
         if self._surplus or self._unread:
             unexpected = b"".join([*self._surplus, self._unread])
             raise self.build_error(f"sent unexpected output: {format_line(unexpected)}")
         responses: list[bytes] = []
-        unsent = memoryview(b"".join([line + b"\n" for line in lines]))
+        unsent = memoryview(b"\n".join([*lines, b""]))
         deadline = time.monotonic() + self._answer_s
         # The first write usually takes all, which saves a poll.
         if unsent := self._send(unsent):

@@ -5,7 +5,6 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -52,9 +51,7 @@ func elected(setup *setup) []*member {
 		case len(under) > 0:
 			slices.SortStableFunc(under, inOrder)
 			m, next := members[under[0].To-1], under[0]
-			text, err := json.Marshal(next.Body)
-			must(err)
-			m.receive(arriving{next.Type, text})
+			m.receive(arriving{next.Type, encode(next.Body)})
 			under = append(under[1:], m.sent...)
 		default:
 			for _, m := range members {

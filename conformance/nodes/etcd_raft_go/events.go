@@ -86,7 +86,7 @@ func (m *member) workInHand() []string {
 
 // requests returns the events of clients and administrators.
 func (m *member) requests(current membership) []event {
-	var events []event
+	events := make([]event, 0, 32)
 	status := m.node.BasicStatus()
 	leads := status.RaftState == raft.StateLeader
 	if m.setup.Proposals > 0 && (leads || (m.setup.ForwardProposals && status.Lead != raft.None)) {
@@ -229,10 +229,9 @@ func (m *member) receive(message arriving) {
 
 // begin is where every step begins: nothing is sent, and what is applied is known from the node and its storage.
 func (m *member) begin() {
-	snapshot, _ := m.storage.Snapshot()
 	m.isKept = false
 	m.sent, m.results = nil, nil
-	m.applied = max(m.node.BasicStatus().Applied, snapshot.GetMetadata().GetIndex())
+	m.applied = max(m.node.BasicStatus().Applied, snapshotIndexOf(m.storage))
 	if m.ready != nil && len(m.ready.CommittedEntries) > 0 {
 		m.applied = m.ready.CommittedEntries[len(m.ready.CommittedEntries)-1].GetIndex()
 	}

@@ -65,7 +65,6 @@ func (m *member) applyEntry(entry Entry) {
 
 // mayCompact says whether entries are applied and stored, and not yet in a snapshot.
 func (m *member) mayCompact() bool {
-	snapshot, _ := m.storage.Snapshot()
 	applied, pending := m.node.BasicStatus().Applied, unstableOf(m.node)
 	if m.setup.LongRun {
 		if pending.snapshot() != nil {
@@ -73,7 +72,7 @@ func (m *member) mayCompact() bool {
 		}
 		applied = m.machine.applied
 	}
-	return snapshot.GetMetadata().GetIndex() < applied && applied < pending.offset()
+	return snapshotIndexOf(m.storage) < applied && applied < pending.offset()
 }
 
 // compact makes a snapshot of what is applied, and keeps only the trailing entries behind it.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"runtime/debug"
 )
 
 const version = 1
@@ -18,6 +19,7 @@ const observeCall = `{"call":"observe"}` + "\n"
 
 func main() {
 	runtime.GOMAXPROCS(1) // There is one goroutine, and a parallel collector only costs time.
+	debug.SetGCPercent(400)
 	input, output := bufio.NewReaderSize(stdin, 1<<16), bufio.NewWriterSize(stdout, 1<<16)
 	asked := &asked{known: map[place]*local{}}
 	for {
@@ -26,9 +28,8 @@ func main() {
 			return
 		}
 		exitOn(err)
-		answer, err := json.Marshal(asked.answer(line))
-		exitOn(err)
-		output.Write(append(answer, '\n'))
+		output.Write(asked.answer(line))
+		output.WriteByte('\n')
 		if input.Buffered() == 0 {
 			exitOn(output.Flush())
 		}
@@ -89,6 +90,9 @@ type stepped struct {
 type asked struct {
 	member *member
 	known  map[place]*local
+	// The last observation, and its JSON. Most steps of a long run change nothing in it.
+	observed     situation
+	observedText []byte
 }
 
 // place identifies a node in one observed state.
@@ -98,12 +102,22 @@ type place struct {
 	state string
 }
 
-func (a *asked) answer(line []byte) any {
+func encode(value any) []byte {
+	text, err := json.Marshal(value)
+	exitOn(err)
+	return text
+}
+
+func (a *asked) answer(line []byte) []byte {
 	if a.member != nil && string(line) == observeCall { // It is half of all calls, and needs no decoding.
 		return a.observe()
 	}
 	var asks call
 	exitOn(json.Unmarshal(line, &asks))
+	return encode(a.respond(asks))
+}
+
+func (a *asked) respond(asks call) any {
 	if a.member == nil && (asks.Call == "step" || asks.Call == "observe") {
 		return struct{}{} // behind a state that was not restored, where nobody looks
 	}
@@ -121,7 +135,7 @@ func (a *asked) answer(line []byte) any {
 	case "step":
 		return a.step(asks)
 	case "observe":
-		return a.observe()
+		return json.RawMessage(a.observe())
 	}
 	exitOn(fmt.Errorf("expected a call, got %q", asks.Call))
 	return nil
@@ -154,16 +168,22 @@ func (a *asked) step(asks call) (told stepped) {
 	return stepped{Sends: a.member.sent, Results: a.member.results}
 }
 
-func (a *asked) observe() any {
+func (a *asked) observe() []byte {
 	told := a.member.observe()
-	if a.member.setup.KeepsStates && !a.member.setup.LongRun {
-		text, err := json.Marshal(told.State)
-		exitOn(err)
+	if a.member.setup.LongRun {
+		if !told.equals(a.observed) {
+			a.observed, a.observedText = told, encode(told)
+		}
+		return a.observedText
+	}
+	if a.member.setup.KeepsStates {
+		text := encode(told.State)
+		told.State = json.RawMessage(text)
 		here := place{a.member.id, *a.member.setup, string(text)}
 		if _, known := a.known[here]; !known {
 			a.known[here] = a.member.local
 			a.member.isKept = true
 		}
 	}
-	return told
+	return encode(told)
 }

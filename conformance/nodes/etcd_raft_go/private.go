@@ -52,6 +52,11 @@ func trackerOf(node *raft.RawNode) *tracker.ProgressTracker {
 	return fieldOf(raftOf(node), "trk").Addr().Interface().(*tracker.ProgressTracker)
 }
 
+// snapshotIndexOf avoids the storage's method Snapshot, which makes a deep copy.
+func snapshotIndexOf(storage *raft.MemoryStorage) uint64 {
+	return (*private[Snapshot](storage, "snapshot")).GetMetadata().GetIndex()
+}
+
 // stepLocally gives the node a local message of its own clock, which RawNode would reject.
 func stepLocally(node *raft.RawNode, message Message) error {
 	return raftOf(node).Addr().Interface().(interface{ Step(Message) error }).Step(message)

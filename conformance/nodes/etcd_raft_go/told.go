@@ -37,6 +37,15 @@ type application struct {
 	Digest   string   `json:"digest"`
 }
 
+// equals compares two observations of a long run.
+func (s situation) equals(other situation) bool {
+	return other.application != nil &&
+		s.Role == other.Role && s.Term == other.Term && s.CommitIndex == other.CommitIndex &&
+		s.VotedFor == other.VotedFor && s.Leader == other.Leader && s.Applied == other.Applied && s.Digest == other.Digest &&
+		slices.Equal(s.Log, other.Log) && slices.Equal(s.Progress, other.Progress) && slices.Equal(s.Events, other.Events) &&
+		slices.Equal(s.Voters, other.Voters) && slices.Equal(s.Outgoing, other.Outgoing) && slices.Equal(s.Learners, other.Learners)
+}
+
 type entry struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -84,7 +93,7 @@ func (m *member) log() []entry {
 	u := unstableOf(m.node)
 	entries := u.entries()
 	stored := *private[[]Entry](m.storage, "ents")
-	var log []entry
+	log := make([]entry, 0, 1+len(stored)+len(entries))
 	if snapshot := u.snapshot(); snapshot != nil {
 		log = append(log, entry{Index: snapshot.GetMetadata().GetIndex(), Term: snapshot.GetMetadata().GetTerm()})
 		stored = nil

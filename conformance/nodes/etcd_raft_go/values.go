@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -106,9 +107,9 @@ func stateName(state raft.StateType) string {
 
 // latin is bytes as text, a character each.
 func latin(data []byte) string {
-	var text []rune
+	text := make([]byte, 0, 32)
 	for _, each := range data {
-		text = append(text, rune(each))
+		text = utf8.AppendRune(text, rune(each))
 	}
 	return string(text)
 }
@@ -147,7 +148,5 @@ func canonicalText(text json.RawMessage) string {
 	decoder.UseNumber()
 	var value any
 	exitOn(decoder.Decode(&value))
-	canonical, err := json.Marshal(value)
-	exitOn(err)
-	return string(canonical)
+	return string(encode(value))
 }

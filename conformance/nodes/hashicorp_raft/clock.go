@@ -36,7 +36,6 @@ func (m *member) seedTimeouts() {
 func (m *member) tick() {
 	m.clock.ticks++
 	m.clock.end = time.Now().Add(tickTime)
-	m.seedTimeouts()
 	m.fastForward(func() {
 		for {
 			p := m.takePending(func(p *pending) bool { return p.tick+requestTicks <= m.clock.ticks })
@@ -52,6 +51,7 @@ func (m *member) tick() {
 // tickUntilTimeout lets a follower's or candidate's timeout pass. A follower may check it once before it is due.
 func (m *member) tickUntilTimeout() {
 	state, term := m.raft.State(), m.term()
+	m.seedTimeouts()
 	for range 3 * electionTicks {
 		if m.tick(); m.raft.State() != state || m.term() != term || m.transport.isCampaigning() {
 			return

@@ -141,6 +141,9 @@ func (m *member) takeByClock(e event) bool {
 	switch e.Name {
 	case "tick":
 		m.clock.seed = int64(e.number())
+		if m.raft.State() != raft.Leader { // Seeding takes longer than a tick, and a leader does not need it.
+			m.seedTimeouts()
+		}
 		m.tick()
 	case "heartbeat":
 		m.tick()

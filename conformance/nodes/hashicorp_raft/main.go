@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,6 +33,7 @@ type call struct {
 func main() {
 	// Only one goroutine at a time has work, and waking other threads would take longer than that.
 	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(400)
 	if os.Getenv(workerVariable) == "" {
 		exit(supervise(stdin, stdout))
 	}

@@ -5,6 +5,7 @@ package main
 
 import (
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/raft"
 )
@@ -65,9 +66,21 @@ type entry struct {
 	Data  string `json:"data,omitempty"`
 }
 
+// decoded has the words of each encoded membership, since each observation has the whole log.
+var decoded sync.Map
+
+func decodeMembership(data []byte) string {
+	text, isKnown := decoded.Load(string(data))
+	if !isKnown {
+		text = words(raft.DecodeConfiguration(data))
+		decoded.Store(string(data), text)
+	}
+	return text.(string)
+}
+
 func entryOf(log *raft.Log) entry {
 	if log.Type == raft.LogConfiguration {
-		return entry{log.Index, log.Term, words(raft.DecodeConfiguration(log.Data))}
+		return entry{log.Index, log.Term, decodeMembership(log.Data)}
 	}
 	return entry{log.Index, log.Term, string(log.Data)}
 }

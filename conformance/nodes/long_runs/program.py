@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from functools import lru_cache
 
 import msgspec
 
@@ -16,13 +17,19 @@ from kubeproof.conformance.nodes.conversation import OBSERVE, Conversation
 from kubeproof.conformance.nodes.long_runs.features import MEMBERS_MAX
 from kubeproof.conformance.nodes.long_runs.members import Delivery, Library, Membership, Outcome, View
 from kubeproof.conformance.nodes.node import Event, Panic
-from kubeproof.conformance.nodes.translation import convert_observation
+from kubeproof.conformance.nodes.translation import convert_observation, encode_event_call
 
 
 class _Situation(protocol.Situation):
-    """A long run offers more events than a search could try."""
+    """A long run offers more events than a search could try. They seldom change, so each list is decoded only once."""
 
-    events: protocol.OrNull[tuple[protocol.Event, ...]] = ()
+    events: msgspec.Raw = msgspec.Raw(b"null")  # type: ignore[assignment]
+
+
+class _Offer(msgspec.Struct):
+    """The events of a response to `observe`."""
+
+    events: tuple[protocol.Event, ...] | None = None
 
 
 class _Message(protocol.Message):
@@ -38,6 +45,7 @@ class _Stepped(protocol.Stepped):
 
 
 _encode = msgspec.json.Encoder().encode
+_encode_event = lru_cache(maxsize=4096)(encode_event_call)
 
 
 @contextmanager
@@ -54,10 +62,9 @@ def start_programs(command: str) -> Iterator[Library]:
 
 
 def _encode_step(cause: Event | Delivery) -> bytes:
-    if not isinstance(cause, Event):
-        return _encode(protocol.Step(sender=cause.sender, message=cause.message))
-    assert cause.argument is None or isinstance(cause.argument, int | str)
-    return _encode(protocol.Step(event=protocol.Event(cause.name, cause.argument)))
+    if isinstance(cause, Event):
+        return _encode_event(cause)
+    return _encode(protocol.Step(sender=cause.sender, message=cause.message))
 
 
 class ProgramMember:
@@ -68,6 +75,7 @@ class ProgramMember:
         self._members = MEMBERS_MAX
         self._views: dict[bytes, View] = {}
         self._responses: dict[bytes, protocol.Stepped] = {}
+        self._offers: dict[bytes, tuple[Event, ...]] = {}
 
     def start(self, number: int, members: int, options: Mapping[str, protocol.Option]) -> View:
         self._members = members
@@ -95,6 +103,11 @@ class ProgramMember:
         membership = Membership(frozenset(told.voters), frozenset(told.outgoing), frozenset(told.learners))
         if max(membership.everyone, default=0) > self._members:
             raise self._conversation.build_error(f"reports {membership}: expected numbers up to {self._members}")
-        events = tuple([Event(event.name, event.argument) for event in told.events])
+        events = self._offers.get(bytes(told.events)) or self._read_events(bytes(told.events), line)
         view = self._views[line] = View(convert_observation(told), membership, told.applied, events, told.digest, told.waiting)
         return view
+
+    def _read_events(self, text: bytes, line: bytes) -> tuple[Event, ...]:
+        offered = self._conversation.decode(line, _Offer, "observe").events or ()
+        events = self._offers[text] = tuple([Event(event.name, event.argument) for event in offered])
+        return events
