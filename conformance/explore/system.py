@@ -245,6 +245,8 @@ class Narrated(NamedTuple):
     adds_only_state: bool = False
     client: str = ""
     """The client that the fault cuts off, if the system itself keeps working."""
+    code: str = ""
+    """What tells a violation at this step from those of the same property at other steps."""
 
 
 class Label(NamedTuple):

@@ -25,7 +25,7 @@ from kubeproof.conformance.explore.system import (
     Step,
     Symmetry,
 )
-from kubeproof.conformance.nodes import properties
+from kubeproof.conformance.nodes import causes, properties
 from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
 from kubeproof.conformance.nodes.narration import describe_changes, format_briefly, name_message
 from kubeproof.conformance.nodes.node import (
@@ -71,7 +71,8 @@ class Delivered(NamedTuple):
 class Cluster:
     """The system: a component for each node. If nodes are `connected`, a broken connection loses its messages in flight.
 
-    Events that consume a budget in `never` do not happen.
+    Events that consume a budget in `never` do not happen. Neither does a step whose failures all have their keys in `known`, so
+    a search finds neither these nor their consequences, but any other cause of the same violation.
     """
 
     node: Node
@@ -81,6 +82,7 @@ class Cluster:
     connected: bool
     never: frozenset[str]
     costs: Mapping[str, str] = field(default_factory=lambda: COSTS)
+    known: frozenset[str] = frozenset()
     _seen: dict[tuple[int, State], Observed] = field(default_factory=dict)
 
     def initial(self) -> tuple[Local, ...]:
@@ -116,7 +118,7 @@ class Cluster:
         if event.name == CAMPAIGN and self.observe(state).term >= self.terms:
             return Step(state, beyond="terms")
         own = NodeEvent(event.name, event.argument)
-        step = self._take_step(state, event.name, lambda: self.node.step(state.number, state.state, own))
+        step = self._take_step(state, event, lambda: self.node.step(state.number, state.state, own))
         if step is not None and event.name == RESTART and self.connected:
             step = step._replace(cuts=tuple([other for other in range(self.members) if other != component]))
         return step
@@ -127,18 +129,32 @@ class Cluster:
             return Step(state)
         body = message.body
         assert isinstance(body, Delivered)
-        return self._take_step(state, RECEIVE, lambda: self.node.receive(state.number, state.state, body.sender, body.message))
+        return self._take_step(state, message, lambda: self.node.receive(state.number, state.state, body.sender, body.message))
 
-    def _take_step(self, member: Member, event: str, call_node: Callable[[], Answer | None]) -> Step | None:
+    def _take_step(self, member: Member, cause: Event | Message, call_node: Callable[[], Answer | None]) -> Step | None:
         try:
             result = call_node()
         except Panic as panic:
-            return Step(Panicked(member.number, str(panic)))
+            is_known = causes.make_key("no_panic", causes.name_panic(str(panic))) in self.known
+            return None if is_known else Step(Panicked(member.number, str(panic)))
         if result is None:
             return None
         reached = self.node.observe(member.number, result.state)
+        event = RECEIVE if isinstance(cause, Message) else cause.name
         state = advance_member(member, self.observe(member), reached, result, event)
+        if state.broken and self.known:
+            new = [name for name in state.broken if causes.make_key(name, _name_cause(cause)) not in self.known]
+            if not new:
+                return None
+            state = state._replace(broken=tuple(new))
         return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in result.sends]))
+
+
+def _name_cause(cause: Event | Message) -> str:
+    if isinstance(cause, Event):
+        return causes.name_step(cause.name)
+    assert isinstance(cause.body, Delivered)
+    return causes.name_step(cause.body.message.type)
 
 
 def model(
@@ -164,7 +180,7 @@ def model(
     - Without a `capacity`, messages are datagrams. At most `messages` are in flight, and arrive in any order; `drops` of them
       are lost, and `duplicates` arrive twice.
     - Only the first `candidates` members campaign; 0 means all.
-    - `leaves_out` names properties that are not checked.
+    - `leaves_out` names properties that are not checked, and the keys of failures whose steps are not taken (causes.py).
     - With `recovery`, a leader must also be able to commit: see properties.can_commit.
     - With `symmetry`, states that differ only in the numbers of candidates are equal. InvalidInput if the node cannot be
       renamed.
@@ -176,7 +192,8 @@ def model(
     }
     never = frozenset((*costs.values(), BREAKS)) - active_budgets.keys()
     finite = tuple([name for name, budget in active_budgets.items() if budget is not None])
-    cluster = Cluster(node, members, terms, candidates or members, capacity > 0, never, costs)
+    known = frozenset(key for key in leaves_out if key.startswith(tuple(f"{name}: " for name in properties.WITH_CAUSES)))
+    cluster = Cluster(node, members, terms, candidates or members, capacity > 0, never, costs, known)
     return Model(
         cluster,
         tuple([f"member {number}" for number in range(1, members + 1)]),
@@ -185,7 +202,7 @@ def model(
         capacity or None,
         active_budgets,
         symmetry=_build_symmetry(node, candidates or members) if symmetry else None,
-        always=properties.list_invariants(cluster.observe, leaves_out),
+        always=properties.list_invariants(cluster.observe, {*leaves_out} - known),
         sometimes=properties.list_witnesses(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
         recoverable=(properties.define_can_commit(cluster.observe, finite),) if recovery else (),
         describe=Describer(cluster).describe,
@@ -245,14 +262,16 @@ class Describer:
         _, cause, step = action.taken[0]
         before = states[action.component]
         clauses = [_describe_cause(cause)]
+        code = _name_cause(cause)
         if not isinstance(before, Member):
             clauses.append("stays down")
         elif isinstance(step.state, Panicked):
             clauses.append(f"panics: {step.state.reason}")
+            code = causes.name_panic(step.state.reason)
         elif isinstance(step.state, Member):
             clauses += describe_changes(before.number, self.cluster.observe(before), self.cluster.observe(step.state))
         *first, last = clauses
-        return Narrated(actor, f"{actor} {', '.join([*first, f'and {last}']) if first else last}")
+        return Narrated(actor, f"{actor} {', '.join([*first, f'and {last}']) if first else last}", code=code)
 
 
 def _describe_cause(cause: Event | Message) -> str:

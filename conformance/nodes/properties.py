@@ -102,6 +102,8 @@ STEP_PROPERTIES = {
     "acknowledged_entries_kept": "A node keeps the entries that it has acknowledged, as long as the term lasts.",
 }
 """The properties that member.py checks at each step."""
+WITH_CAUSES = ("no_panic", *STEP_PROPERTIES)
+"""The properties that one step of one member violates, which is then the cause."""
 
 
 def _make_step_invariant(property_id: str) -> Callable[[Local], bool]:

@@ -795,7 +795,9 @@ def _summarize_path(model: Model, way: Way) -> PathSummary:
     faults = [step.fault for step in narration if step.fault]
     cause = next((step.cause for step in reversed(narration) if step.fault), "")
     client = next((step.client for step in reversed(narration) if step.fault), "")
-    return PathSummary(faults if key_steps else None, key_steps, narration[-1].conflict if narration else "", cause, client)
+    conflict = narration[-1].conflict if narration else ""
+    code = narration[-1].code if narration else ""
+    return PathSummary(faults if key_steps else None, key_steps, conflict, cause, client, code or UNSET)
 
 
 def _write_run(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:

@@ -106,6 +106,8 @@ class NodeCheck:
         account.outside |= {name: "no long run has come to it" for name in SENTENCES if name not in account.checked} | omitted
         examples = [tally.examples[key] for key, _ in tally.failed.most_common()]
         examples = [example for example in examples if example.failure.property not in omitted]
+        searched = {problem.key for problem in details.causes}  # A search has the shortest example.
+        examples = [example for example in examples if example.failure.make_key() not in searched]
         tasks = []
         for example in examples:
             failure = example.failure

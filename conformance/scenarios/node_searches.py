@@ -13,9 +13,11 @@ from typing import Any
 from msgspec import structs
 
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.nodes import causes
 from kubeproof.conformance.nodes.catalogue import REFERENCE, find_command, query_abilities
 from kubeproof.conformance.nodes.options import collect_changed_options, refuse
 from kubeproof.conformance.nodes.process import ProgramFailed
+from kubeproof.conformance.nodes.properties import WITH_CAUSES
 from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.run.acceptance import is_accepting, make_key
 from kubeproof.conformance.run.decision import Account
@@ -108,7 +110,17 @@ def _search(scenarios: Mapping[str, Scenario], limits: Limits, name: str, *, fin
         results.append(result)
         if result.property is None or result.property == NOT_WITNESSED or not finds_all:
             return results
-        scenario = structs.replace(scenario, leaves_out=[*scenario.leaves_out, result.property])
+        scenario = structs.replace(
+            scenario, leaves_out=[*scenario.leaves_out, causes.make_key(result.property, _get_cause(result))]
+        )
+
+
+def _get_cause(result: Result) -> str:
+    """Return the cause of a violation. One between two members has none, since the step that shows it need not be wrong."""
+    violation = result.get_details(ExplorationDetails).violation
+    if result.property in WITH_CAUSES and violation:
+        return violation.summary.code or ""
+    return ""
 
 
 def _add_search(name: str, result: Result, account: Account, details: NodeDetails) -> None:
@@ -126,8 +138,10 @@ def _add_search(name: str, result: Result, account: Account, details: NodeDetail
         violation = explored.violation
         steps = [*(violation.sentences or ())] if violation else []
         message = steps[-1] if steps else result.message
-        finding: AnyFinding = Finding(result.property, message, f"in {name}")
-        account.findings.append(finding)
+        finding: AnyFinding = Finding(result.property, message, _get_cause(result) or f"in {name}")
         key = make_key(finding)
+        if any(problem.key == key for problem in details.causes):
+            return
+        account.findings.append(finding)
         path = explored.counterexample or None
         details.causes.append(NodeProblem(result.property, key, message, [], f"the scenario {name}", steps, path, scenario=name))

@@ -1,4 +1,4 @@
-"""Checks who may campaign, who may refuse a vote, and who counts for a quorum.
+"""Checks who may campaign, who may grant or refuse a vote, and who counts for a quorum.
 
 A violation here need not do harm in the same run, so it is noted, and the run goes on. A step can change the membership, so it is
 right if it is right under the membership before it or the one after it.
@@ -11,6 +11,7 @@ from collections.abc import Collection
 from enum import StrEnum
 
 from kubeproof.conformance.nodes.long_runs.members import (
+    GRANTS,
     PRE_VOTE_GRANTED,
     PRE_VOTE_REQUEST,
     REFUSALS,
@@ -70,13 +71,17 @@ class Authority:
         """What each member has acknowledged to a leader in a term."""
         self._targets: dict[int, object] = {}
         """The target that the application has named for a leader's latest transfer; 0 if it has named none."""
+        self._was_voter: dict[object, bool] = {}
+        """Whether each member was a voter when it was last named as a target."""
 
     def check(self, step: Step) -> None:
         """Note what a step violates."""
         if step.packet:
             self._note_delivery(step, step.packet)
         elif step.event and step.event.name == TRANSFER and not step.is_refused:
-            self._targets[step.member] = step.event.argument
+            target = step.event.argument
+            self._targets[step.member] = target
+            self._was_voter[target] = target in step.before.membership.electorate
         if step.after is not step.before:
             self._check_change(step)
         for message in step.sends:
@@ -92,12 +97,27 @@ class Authority:
             matches[packet.sender] = max(matches.get(packet.sender, 0), message.acknowledges)
         elif message.purpose == PRE_VOTE_GRANTED:
             self._grants[step.member].add(packet.sender)
-        elif message.purpose in REQUESTS and step.has_sent(*REFUSALS):
-            self._check_refusal(step, packet)
+        elif message.purpose in REQUESTS:
+            self._check_response(step, packet)
 
-    def _check_refusal(self, step: Step, request: Packet) -> None:
+    def _check_response(self, step: Step, request: Packet) -> None:
         if step.before.offers(WRITE, WRITTEN, ANSWER) or request.view.state.role is Role.FOLLOWER:
             return  # With pending writes, a message may stem from an earlier step.
+        if step.has_sent(*REFUSALS):
+            self._check_refusal(step, request)
+        elif step.has_sent(*GRANTS):
+            self._check_grant(step, request)
+
+    def _check_grant(self, step: Step, request: Packet) -> None:
+        self._checked["vote_needs_current_log"] += 1
+        is_repeated = (step.before.state.voted_for, step.before.state.term) == (request.sender, request.message.term)
+        if step.before.last <= request.view.last or is_repeated:
+            return
+        cause = "a pre-vote" if step.name == PRE_VOTE_REQUEST else ""
+        logs = f"its log ends at {step.before.name_last_entry()}, and the candidate's at {request.view.name_last_entry()}"
+        self._report(step, "vote_needs_current_log", cause, f"member {step.member} votes for member {request.sender}, but {logs}")
+
+    def _check_refusal(self, step: Step, request: Packet) -> None:
         self._checked["refusal_has_reason"] += 1
         if explain_refusal(step.before, request) is not Refusal.NONE:
             return
@@ -153,7 +173,9 @@ class Authority:
         self._checked["transfer_goes_to_voter"] += 1
         if step.before.membership.has_vote(target) or step.after.membership.has_vote(target):
             return
-        cause = "the library has chosen the target" if self._targets.get(step.member) == 0 else NAMED_TARGET
+        cause = "the target has lost its vote during the transfer" if self._was_voter.get(target) else NAMED_TARGET
+        if self._targets.get(step.member) == 0:
+            cause = "the library has chosen the target"
         message = f"member {step.member} hands over to member {target}, but has {step.before.membership}"
         self._report(step, "transfer_goes_to_voter", cause, message)
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Sequence
 
+from kubeproof.conformance.nodes.causes import name_panic
 from kubeproof.conformance.nodes.long_runs.authority import Authority
 from kubeproof.conformance.nodes.long_runs.features import Features
 from kubeproof.conformance.nodes.long_runs.members import READ, SERVED, TICK, Library, Outcome
@@ -16,7 +16,6 @@ from kubeproof.conformance.nodes.node import CAMPAIGN, PROPOSE, Event, Panic, Ro
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.raft.model.member import CHANGE, WRITE
 
-CAUSE_LENGTH_MAX = 80
 CAMPAIGN_WHILE_WRITING = "a sole voter fails an assertion as it campaigns during a write"
 
 
@@ -38,7 +37,7 @@ class Cluster:
         self.checked = self.record.checked
         self.safety = Safety(self.checked)
         self.authority = Authority(self.record)
-        self.reads = Reads(self.record)
+        self.reads = Reads(self.record, has_leases=bool(features.options.get("lease_based_reads")))
         self.dismissed: set[int] = set()
         """The members whose removal or demotion was requested."""
         self._removed: set[int] = set()
@@ -104,8 +103,8 @@ class Cluster:
         view = self.views[number]
         self.history.append(Step(label, number, event, packet, view, view, ()))
         text = str(panic).strip().partition("\n")[0]
-        cause = " ".join(re.sub(r"\b(0x\w+|\d+)\b", "N", text).split())
+        cause = name_panic(text)
         is_timeout = event is not None and event.name in (CAMPAIGN, TICK) and view.state.role is Role.FOLLOWER
         if is_timeout and view.membership.electorate == {number} and view.offers(WRITE) and text.startswith("assertion"):
             cause = CAMPAIGN_WHILE_WRITING
-        return Failed("no_panic", shortened(cause, CAUSE_LENGTH_MAX), f"member {number} panics: {shortened(text)}")
+        return Failed("no_panic", cause, f"member {number} panics: {shortened(text)}")

@@ -16,6 +16,7 @@ Trial = Literal["read", "idle", "change", "transfer", "failover", "rejoin", "res
 
 _EITHER = (False, True)
 _SELDOM = (False, False, False, True)
+_RARELY = (*[False] * 7, True)
 FIXED: Mapping[str, Option] = {
     LONG_RUN: True,
     **dict.fromkeys(("proposals", "heartbeats", "crashes", "transfers", "changes", "compactions"), 1),
@@ -29,6 +30,7 @@ DRAWN: Mapping[str, Sequence[Option]] = {
         ("forward_proposals", "replace", "as_v2", "batch_append", "batch_apply", "pipeline", "report_unreachable"), _EITHER
     ),
     **dict.fromkeys(("forget_leader", "explicit", "monotonic_log", "skip_bcast_commit", "request_snapshots"), _SELDOM),
+    **dict.fromkeys(("lease_based_reads", "pre_vote_rollout", "no_forwarding", "slow_fetches"), _RARELY),
     "window": (0, 0, 1, 2),
     "page_bytes": (0, 0, 1, 30),
     "apply_bytes": (0, 0, 1),
@@ -38,14 +40,12 @@ DRAWN: Mapping[str, Sequence[Option]] = {
     "max_append_entries": (1, 2, 64),
 }
 """The values from which a run draws each option that the node has."""
+_NEEDS = {"window_bytes": "page_bytes", "lease_based_reads": "check_quorum", "pre_vote_rollout": "pre_vote"}
+"""Options that are drawn only together with another one."""
 SLOW_THREADS = ("slow_writes", "slow_answers", "slow_applies")
 ALL_DRAWN = (*DRAWN, *SLOW_THREADS, "apply_while_writing")
-EXEMPTIONS = {
-    "read_quorum": "lease_based_reads",
-    "reads_are_linearizable": "lease_based_reads",
-    "refusal_has_reason": "priorities",
-}
-"""Properties that do not apply if the user sets an option, which is never drawn. In a storm, clocks do not keep a lease."""
+EXEMPTIONS = {"refusal_has_reason": "priorities"}
+"""Properties that do not apply if the user sets an option, which is never drawn."""
 
 
 class Features(Struct, frozen=True, forbid_unknown_fields=True):
@@ -69,8 +69,9 @@ def draw_features(
     spares = min(int(given.get("spares", random.choice((0, 0, 1, 1, 2)))), max(0, members - learners - 1))
     learners = min(int(given.get("learners", random.choice((0, 0, 1, 2)))), members - spares - 1)
     drawn = {name: random.choice(values) for name, values in DRAWN.items()}
-    if drawn["window_bytes"] and not drawn["page_bytes"]:  # A message without a limit would exceed the window.
-        drawn["window_bytes"] = 0
+    for name, needed in _NEEDS.items():
+        if not given.get(needed, drawn[needed]):
+            del drawn[name]
     storage = random.random()
     if storage < 0.3 and not given.get("apply_while_writing"):  # Slow threads would override that.
         drawn |= {name: random.choice((0, 1, members)) for name in SLOW_THREADS}

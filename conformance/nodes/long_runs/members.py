@@ -79,6 +79,10 @@ class View(Struct, frozen=True, gc=False):
         entry = self.state.log[-1]
         return entry.term, entry.index
 
+    def name_last_entry(self) -> str:
+        term, index = self.last
+        return f"entry {index} of term {term}"
+
     def offers(self, *names: str) -> bool:
         return any(event.name in names for event in self.events)
 

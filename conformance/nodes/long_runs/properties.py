@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import NamedTuple
 
+from kubeproof.conformance.nodes.causes import make_key
 from kubeproof.conformance.nodes.properties import STEP_PROPERTIES
 
 SENTENCES = {
@@ -21,6 +22,7 @@ SENTENCES = {
     "pre_vote_quorum": "A pre-candidate raises its term only after a quorum of voters has agreed.",
     "election_quorum": "A leader has the votes of a quorum of voters.",
     "commit_quorum": "A leader commits only what a quorum of voters has acknowledged.",
+    "vote_needs_current_log": "A member votes only for a candidate whose log is at least as up to date as its own.",
     "refusal_has_reason": "A member refuses its vote only for a reason that Raft knows.",
     "transfer_goes_to_voter": "A leader hands over only to a voter.",
     "reads_are_linearizable": "A read reflects every command that was applied before it began.",
@@ -36,6 +38,8 @@ SENTENCES = {
     "leader_stays": "A leader that reaches a quorum is not deposed.",
     "lease_quorum": "With CheckQuorum, a leader that reaches no quorum of voters steps down.",
 }
+STALLS = ("leader_is_elected", "commands_are_committed", "members_catch_up")
+"""The properties that a cluster violates if it does not converge."""
 
 
 class Failure(NamedTuple):
@@ -52,7 +56,7 @@ class Failure(NamedTuple):
 
     def make_key(self) -> str:
         """Return what tells this problem from others, also in the file of `--accepted`."""
-        return f"{self.property}: {self.cause}" if self.cause else self.property
+        return make_key(self.property, self.cause)
 
 
 class Record:

@@ -28,10 +28,11 @@ class _Read(NamedTuple):
 class Reads:
     """The reads of one run. `served` and `refused` have the labels of those with a response. Labels also tell the time."""
 
-    def __init__(self, record: Record) -> None:
+    def __init__(self, record: Record, *, has_leases: bool) -> None:
         self.served: set[int] = set()
         self.refused: set[object] = set()
         self._record = record
+        self._has_leases = has_leases
         self._reads: dict[str, _Read] = {}
         self._last_command = 0
         """The highest index of an applied command, whose client may have got its response."""
@@ -42,6 +43,9 @@ class Reads:
         """When each leader last took a step under a membership."""
         self._unsettled = -1
         """When a sole voter last took a step as a leader that had committed nothing in its term."""
+        self._term = 0
+        self._deposed = -1
+        """The highest term that has had a leader, and when a leader of a lower one last took a step."""
 
     def note(self, step: Step) -> None:
         """Follow a step."""
@@ -63,6 +67,9 @@ class Reads:
     def _note_leader(self, step: Step, view: View) -> None:
         if view.state.role is Role.LEADER:
             self._led[step.member, view.membership] = step.label
+            self._term = max(self._term, view.state.term)
+            if view.state.term < self._term:
+                self._deposed = step.label
             if len(view.membership.voters) == 1 and not _has_committed_in_term(view):
                 self._unsettled = step.label
 
@@ -75,24 +82,34 @@ class Reads:
         index = body.get("index")
         if read is None or not isinstance(index, int):
             raise InvalidInput("node", None, f"expected `read` and `index` in the body of `{response.type}`, got {told}")
-        self._record.checked.update(("read_served_where_asked", "reads_are_linearizable", "read_quorum"))
+        self._record.checked["read_served_where_asked"] += 1
         if number != read.member:
             raise Failed("read_served_where_asked", "", f"member {number} serves a read of member {read.member}")
         self.served.add(read.label)
-        lacking = self._explain_lacking_quorum(read, self._delivered)
-        if lacking is not None:
+        if not self._has_leases:
+            self._check_quorum(step, read)
+        elif self._deposed >= read.label:
+            return  # The clocks of a storm keep no lease, so a deposed leader may have confirmed the read.
+        self._record.checked["reads_are_linearizable"] += 1
+        if index < read.index_min:
+            message = f"member {number} serves a read at index {index}, but entry {read.index_min} was applied before it began"
+            self._record.note(Failure("reads_are_linearizable", self._explain_stale_read(read), message), step.label)
+
+    def _check_quorum(self, step: Step, read: _Read) -> None:
+        self._record.checked["read_quorum"] += 1
+        if cause := self._explain_lacking_quorum(read, self._delivered):
             heard = name_members(peer for peer, label in self._delivered.items() if label >= read.label)
-            message = f"member {number} serves a read, although messages have arrived from {heard} since it began"
-            self._record.note(Failure("read_quorum", lacking, message), step.label)
-        if index >= read.index_min:
-            return
-        cause = lacking or ""
+            message = f"member {step.member} serves a read, although messages have arrived from {heard} since it began"
+            self._record.note(Failure("read_quorum", cause, message), step.label)
+
+    def _explain_stale_read(self, read: _Read) -> str:
         if self._unsettled >= read.label:
-            cause = SOLE_VOTER
-        elif lacking is None and self._explain_lacking_quorum(read, self._sent) is not None:
-            cause = OLD_RESPONSES
-        message = f"member {number} serves a read at index {index}, but entry {read.index_min} was applied before it began"
-        self._record.note(Failure("reads_are_linearizable", cause, message), step.label)
+            return SOLE_VOTER
+        if self._has_leases:
+            return "the latest leader confirms it by its lease"
+        if cause := self._explain_lacking_quorum(read, self._delivered):
+            return cause
+        return OLD_RESPONSES if self._explain_lacking_quorum(read, self._sent) else ""
 
     def _explain_lacking_quorum(self, read: _Read, times: Mapping[int, int]) -> str | None:
         """Return None if a leader and the members with a time after the start of a read are a quorum, and else the cause."""

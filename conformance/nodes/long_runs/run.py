@@ -13,6 +13,10 @@ from kubeproof.conformance.nodes.long_runs.properties import Failed, Failure
 from kubeproof.conformance.nodes.long_runs.storm import Move, Storm, play
 from kubeproof.conformance.nodes.long_runs.trials import run_trials
 
+_CONSEQUENCES = ("election_safety", "leader_completeness", "log_matching", "state_machine_safety")
+"""The guarantees of Raft that rest on `_PREMISES`, after whose violation a run goes on."""
+_PREMISES = ("election_quorum", "commit_quorum", "vote_needs_current_log")
+
 
 class Case(NamedTuple):
     """All that decides a run."""
@@ -60,5 +64,15 @@ def _conclude(script: Sequence[Move], cluster: Cluster, last: Failure | None) ->
     if last is not None:
         if origin := cluster.safety.origin:
             last = last._replace(cause=origin.cause, why=(origin.sentence, *last.why))
+        elif last.property in _CONSEQUENCES:
+            last = _blame_earlier(last, cluster)
         cluster.record.note(last, cluster.history[-1].label)
     return Run(script, cluster, cluster.record.failures)
+
+
+def _blame_earlier(last: Failure, cluster: Cluster) -> Failure:
+    """Name the earlier violation that has led to this one, so that accepting it hides no other cause."""
+    for earlier, _ in cluster.record.failures.values():
+        if earlier.property in _PREMISES:
+            return last._replace(cause=f"after a violation of {earlier.property}", why=(earlier.message, *last.why))
+    return last

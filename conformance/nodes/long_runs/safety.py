@@ -94,7 +94,7 @@ class Safety:
             sentence = f"member {step.member} has taken the membership of a snapshot, although it keeps a later change"
             self.origin = Origin(CHANGE_UNDONE, sentence)
         if step.after.applied < step.before.applied and not restarts:
-            cause = SNAPSHOT_OF_KNOWN_ENTRY if step.name == SNAPSHOT else f"at {step.name}"
+            cause = SNAPSHOT_OF_KNOWN_ENTRY if step.name == SNAPSHOT else step.name_cause()
             message = (
                 f"the state machine of member {step.member} goes back from entry {step.before.applied} to {step.after.applied}"
             )
@@ -128,7 +128,7 @@ class Safety:
                 continue  # The member has observed values that it had not stored yet.
             if name == "match_index_never_falls" and step.before.membership != step.after.membership:
                 continue  # A library need not keep the match index of a non-voter.
-            cause = f"at {step.name}"
+            cause = step.name_cause()
             if name == "acknowledged_entries_kept" and step.name == SNAPSHOT and _has_entry(before, after.log[0]):
                 cause = SNAPSHOT_OF_KNOWN_ENTRY
             changes = ", and ".join(describe_changes(step.member, before, after))

@@ -107,8 +107,7 @@ def name_refusal(reason: Refusal) -> str:
 
 
 def _describe(number: int, view: View) -> str:
-    term, index = view.last
-    log = f"its log ends at entry {index} of term {term}, and is committed up to {view.state.commit_index}"
+    log = f"its log ends at {view.name_last_entry()}, and is committed up to {view.state.commit_index}"
     return f"member {number} is in term {view.state.term}, and has {view.membership}; {log}"
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from msgspec import Struct
 
+from kubeproof.conformance.nodes.causes import name_step
 from kubeproof.conformance.nodes.long_runs.members import View
 from kubeproof.conformance.nodes.node import Event
 from kubeproof.conformance.nodes.protocol import Message, Result
@@ -44,6 +45,10 @@ class Step(Struct, frozen=True, gc=False):
     def is_refused(self) -> bool:
         """Whether the library has responded to the event with an error immediately."""
         return any(result.error is not None and (result.name, result.argument) == self.event for result in self.results)
+
+    def name_cause(self) -> str:
+        """Return the cause of a failure at this step, as a search names it."""
+        return name_step(self.packet.message.type if self.packet else self.name)
 
     def has_sent(self, *purposes: str) -> bool:
         return any(message.purpose in purposes for message in self.sends)

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from kubeproof.conformance.nodes.long_runs.calm import FIRST_LABEL
 from kubeproof.conformance.nodes.long_runs.features import FIXED
 from kubeproof.conformance.nodes.long_runs.members import READ, SERVED, TICK
+from kubeproof.conformance.nodes.long_runs.properties import STALLS
 from kubeproof.conformance.nodes.long_runs.run import Run
 from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.long_runs.storm import WORK
@@ -16,7 +17,6 @@ from kubeproof.conformance.systems.raft.model import member as model
 
 CALM_STEPS_SHOWN = 12
 """At each end of a long calm."""
-_STALLS = ("leader_is_elected", "commands_are_committed", "members_catch_up")
 _EVENTS = {
     CAMPAIGN: "times out",
     TICK: "lets time pass",
@@ -55,7 +55,7 @@ def tell_story(run: Run, key: str) -> list[str]:
     if last_label < FIRST_LABEL:
         return story
     story.append("the messages in flight are lost, and then the faults stop")
-    if failure.property in _STALLS and not run.cluster.features.trials:
+    if failure.property in STALLS and not run.cluster.features.trials:
         return story  # The calm only repeats what the failure explains.
     calm = [describe_step(step) for step in steps if step.label >= FIRST_LABEL and (_is_news(step) or step.label == last_label)]
     return [*story, *_abridge(calm)]

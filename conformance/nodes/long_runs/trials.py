@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from kubeproof.conformance.nodes.long_runs.calm import Calm
 from kubeproof.conformance.nodes.long_runs.features import Trial
 from kubeproof.conformance.nodes.long_runs.members import READ, REQUESTS, Membership
-from kubeproof.conformance.nodes.long_runs.properties import Failed
+from kubeproof.conformance.nodes.long_runs.properties import STALLS, Failed
 from kubeproof.conformance.nodes.long_runs.stalls import explain_open_request
-from kubeproof.conformance.nodes.long_runs.steps import name_members, read_targets
+from kubeproof.conformance.nodes.long_runs.steps import Step, name_members, read_targets
 from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Event, Role
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 
@@ -22,7 +22,7 @@ def run_trials(calm: Calm) -> None:
     """Demand convergence, the trials that the run has drawn, and a response to every request. Raises Failed."""
     cluster = calm.cluster
     calm.converge()
-    cluster.checked.update(("leader_is_elected", "commands_are_committed", "members_catch_up"))
+    cluster.checked.update(STALLS)
     for trial in cluster.features.trials:
         _TRIALS[trial](calm)
     if any(step.after.waiting for step in cluster.history):
@@ -44,13 +44,21 @@ def _has_leases(calm: Calm) -> bool:
 
 @contextmanager
 def _protect_leader(calm: Calm, occasion: str) -> Iterator[None]:
-    """Demand that the leader keeps its role during a block."""
+    """Demand that the leader keeps its role during a block. If it does not, that is also the cause of a later stall."""
     cluster = calm.cluster
     leader = calm.leader
     start = len(cluster.history)
-    yield
     cluster.checked["leader_stays"] += 1
-    steps = cluster.history[start:]
+    try:
+        yield
+    except Failed as failed:
+        if failed.failure.property in STALLS:
+            _require_leadership(leader, cluster.history[start:], occasion)
+        raise
+    _require_leadership(leader, cluster.history[start:], occasion)
+
+
+def _require_leadership(leader: int, steps: Sequence[Step], occasion: str) -> None:
     step = next((step for step in steps if step.member == leader and step.after.state.role is not Role.LEADER), None)
     if step is None:
         return
@@ -194,7 +202,8 @@ def _rejoin(calm: Calm) -> None:
                 calm.take(calm.leader, Event(COMPACT))
         calm.wait(2 * calm.timeout + calm.random.randrange(calm.timeout))
     calm.cut_off = frozenset()
-    if _has_leases(calm) and cluster.features.options.get("pre_vote"):
+    options = cluster.features.options
+    if _has_leases(calm) and options.get("pre_vote") and not options.get("pre_vote_rollout"):
         with _protect_leader(calm, "when a follower returns"):
             calm.converge()
     else:
