@@ -1,6 +1,7 @@
 """Names the cause of a failure of one step, in the same words for exhaustive searches and long runs.
 
-A cause has no numbers, so it is the same in each run that has it. With its property, it is the key by which users accept a failure.
+A cause has no numbers, so it is the same in each run that has it. Together with its property, it is the key by which users accept
+a failure.
 """
 
 from __future__ import annotations

@@ -165,6 +165,7 @@ func (a *asked) step(asks call) (told stepped) {
 	} else {
 		a.member.receive(*asks.Message)
 	}
+	a.member.checkLog()
 	return stepped{Sends: a.member.sent, Results: a.member.results}
 }
 

@@ -18,10 +18,11 @@ from kubeproof.conformance.nodes.long_runs.members import (
     REQUESTS,
     TIMEOUT_NOW,
     View,
+    is_change,
 )
 from kubeproof.conformance.nodes.long_runs.properties import Failure, Record
 from kubeproof.conformance.nodes.long_runs.steps import Packet, Step, name_members
-from kubeproof.conformance.nodes.node import Role
+from kubeproof.conformance.nodes.node import RESTART, Role
 from kubeproof.conformance.systems.raft.model.member import ANSWER, TRANSFER, WRITE, WRITTEN
 
 NAMED_TARGET = "the application has named a non-voter as the target"
@@ -73,6 +74,8 @@ class Authority:
         """The target that the application has named for a leader's latest transfer; 0 if it has named none."""
         self._was_voter: dict[object, bool] = {}
         """Whether each member was a voter when it was last named as a target."""
+        self._known: dict[int, int] = {}
+        """The commit index with which each member has last started a campaign, unless it has restarted since."""
 
     def check(self, step: Step) -> None:
         """Note what a step violates."""
@@ -135,6 +138,10 @@ class Authority:
         after = step.after.state
         if after.voted_for:
             self._votes[after.voted_for, after.term].add(number)
+        if step.name == RESTART:
+            self._known.pop(number, None)
+        elif step.after.applied > step.before.applied and step.after.membership != step.before.membership:
+            self._check_applied_change(step)
         if before.role is Role.FOLLOWER and after.role is not Role.FOLLOWER:
             self._check_campaign(step)
         if before.role is Role.PRE_CANDIDATE and after.role in (Role.CANDIDATE, Role.LEADER) and step.name != TIMEOUT_NOW:
@@ -151,12 +158,25 @@ class Authority:
 
     def _check_campaign(self, step: Step) -> None:
         number = step.member
-        self._checked.update(("only_voters_campaign", "candidate_has_no_leader"))
+        self._checked.update(("only_voters_campaign", "candidate_has_no_leader", "campaign_awaits_changes"))
+        self._known[number] = step.before.state.commit_index
         if not (step.before.membership.has_vote(number) or step.after.membership.has_vote(number)):
             cause = HANDED_OVER if step.name == TIMEOUT_NOW else "a non-voter campaigns at its timeout"
             self._report(step, "only_voters_campaign", cause, f"member {number} campaigns with {step.before.membership}")
         if (leader := step.after.state.leader) not in (0, number):
             self._report(step, "candidate_has_no_leader", "", f"member {number} campaigns, and still follows member {leader}")
+
+    def _check_applied_change(self, step: Step) -> None:
+        """Check a campaign in retrospect, since only now does it show that the library acts on a change when it applies it."""
+        before = step.before.state
+        if (before.log, before.commit_index) != (step.after.state.log, step.after.state.commit_index):
+            return
+        last = min(step.after.applied, self._known.get(step.member, 0))
+        if changes := [
+            entry.index for entry in before.log if step.before.applied < entry.index <= last and is_change(entry.data)
+        ]:
+            message = f"member {step.member} has campaigned before it applied the committed change in entry {changes[0]}"
+            self._report(step, "campaign_awaits_changes", "", message)
 
     def _check_quorum(self, step: Step, property_: str, supporters: Collection[int], deed: str) -> None:
         self._checked[property_] += 1

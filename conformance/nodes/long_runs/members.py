@@ -30,8 +30,13 @@ TIMEOUT_NOW = "timeout_now"
 
 
 def is_command(data: object) -> bool:
-    """Return whether an entry's data is that of a command, such as "p7". That of a change of membership is not."""
+    """Return whether an entry's data is that of a command, such as "p7"."""
     return isinstance(data, str) and data[:1] == "p" and data[1:].isdigit()
+
+
+def is_change(data: object) -> bool:
+    """Return whether an entry's data is that of a change of membership. A leader's first entry has none."""
+    return bool(data) and not is_command(data)
 
 
 class Membership(NamedTuple):

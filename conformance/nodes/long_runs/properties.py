@@ -19,6 +19,7 @@ SENTENCES = {
     "results_are_true": "A command that has succeeded is committed at its index, and one that was rejected is never committed.",
     "only_voters_campaign": "Only a voter starts a campaign.",
     "candidate_has_no_leader": "A member that starts a campaign no longer follows a leader.",
+    "campaign_awaits_changes": "A member campaigns only after it has applied the changes that it knows to be committed.",
     "pre_vote_quorum": "A pre-candidate raises its term only after a quorum of voters has agreed.",
     "election_quorum": "A leader has the votes of a quorum of voters.",
     "commit_quorum": "A leader commits only what a quorum of voters has acknowledged.",

@@ -121,6 +121,7 @@ class ReferenceMember:
             with suppress(ErrProposalDropped, ErrStepPeerNotFound):
                 effect()
             process.settle()
+            view = self._observe()  # It reads the log, which a bug may have corrupted.
         except model.FATAL as panic:
             raise Panic(str(panic)) from None
         sends = []
@@ -129,7 +130,7 @@ class ReferenceMember:
                 sends.append(_convert_message(body))
             elif isinstance(body, Served):
                 sends.append(protocol.Message(process.id, SERVED, {"read": str(body.read), "index": body.index}))
-        return self._observe(), sends, ()
+        return view, sends, ()
 
     def _cause(self, name: str, argument: Any) -> None:
         process = self._process

@@ -15,7 +15,7 @@ from kubeproof.conformance.nodes.long_runs.trials import run_trials
 
 _CONSEQUENCES = ("election_safety", "leader_completeness", "log_matching", "state_machine_safety")
 """The guarantees of Raft that rest on `_PREMISES`, after whose violation a run goes on."""
-_PREMISES = ("election_quorum", "commit_quorum", "vote_needs_current_log")
+_PREMISES = ("campaign_awaits_changes", "election_quorum", "commit_quorum", "vote_needs_current_log")
 
 
 class Case(NamedTuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
-from kubeproof.conformance.nodes.long_runs.members import SNAPSHOT, VOTE_REQUEST, View, is_command
+from kubeproof.conformance.nodes.long_runs.members import SNAPSHOT, VOTE_REQUEST, View, is_change
 from kubeproof.conformance.nodes.long_runs.properties import Failed
 from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.member import find_violated_properties
@@ -187,7 +187,7 @@ class Safety:
 def _undoes_change(step: Step) -> bool:
     log = step.after.state.log
     is_installed = any(message.acknowledges == log[0].index for message in step.sends)
-    keeps_change = any(entry.data and not is_command(entry.data) for entry in log[1:])
+    keeps_change = any(is_change(entry.data) for entry in log[1:])
     return is_installed and keeps_change and step.before.membership != step.after.membership
 
 

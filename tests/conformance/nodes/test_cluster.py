@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Model
@@ -15,6 +16,7 @@ from kubeproof.conformance.nodes.node import CAMPAIGN, State
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.recorded import narrate_path
 from tests.conformance.nodes.counters import Counters
 
 
@@ -99,3 +101,32 @@ def test_properties_that_are_left_out_must_exist() -> None:
     ids = [each.id for each in model(Counters(2), 2, 1, {}, leaves_out=("log_matching",)).always]
     assert "log_matching" not in ids
     assert "election_safety" in ids
+
+
+class Forgetful(Counters):
+    """It loses its term in a restart, and also at a proposal."""
+
+    def step(self, number, state, event):
+        return super().step(number, (0, state[1]) if event.name in ("propose", "restart") else state, event)
+
+
+def find_last_step(node, *known):
+    """Return the property that a search violates and the cause of its last step, or None."""
+    cluster = model(node, 2, 1, {"restarts": 1, "proposals": 1}, messages=2, leaves_out=known)
+    exploration = Exploration(cluster, Limits())
+    try:
+        exploration.run()
+    except Broken as broken:
+        return broken.property.id, narrate_path(cluster, shortest(cluster, Limits())[1])[-1].code
+    return None
+
+
+def test_a_known_cause_hides_no_other_of_its_property():
+    assert find_last_step(Forgetful(2), "term_never_falls: at restart") == ("term_never_falls", "at propose")
+    assert find_last_step(Forgetful(2), "term_never_falls: at propose") == ("term_never_falls", "at restart")
+    assert find_last_step(Forgetful(2), "term_never_falls: at propose", "term_never_falls: at restart") is None
+
+
+def test_a_known_panic_hides_no_other():
+    assert find_last_step(Counters(2, dies_at=1), "no_panic: another") == ("no_panic", "one too many")
+    assert find_last_step(Counters(2, dies_at=1), "no_panic: one too many") is None

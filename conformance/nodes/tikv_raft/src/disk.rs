@@ -49,7 +49,16 @@ impl Disk {
         }
         if let Some(first) = ready.entries().first() {
             self.entries.truncate(self.position(first.index));
-            self.entries.extend_from_slice(ready.entries());
+            for entry in ready.entries() {
+                // In an observation, a gap would be blamed on the adapter.
+                let next = self.compacted() + self.entries.len() as u64 + 1;
+                assert!(
+                    entry.index == next,
+                    "a Ready has entry {} in place of {next}",
+                    entry.index
+                );
+                self.entries.push(entry.clone());
+            }
         }
         if let Some(hard_state) = ready.hs() {
             self.hard_state = hard_state.clone();

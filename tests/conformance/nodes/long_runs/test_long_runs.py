@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from unittest import mock
 
 import pytest
 from msgspec import structs
 
 from kubeproof.conformance.nodes.long_runs import stalls
+from kubeproof.conformance.nodes.long_runs.authority import NAMED_TARGET
+from kubeproof.conformance.nodes.long_runs.calm import Calm
+from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.features import SLOW_THREADS, Features, draw_features
 from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, find_hazard
 from kubeproof.conformance.nodes.long_runs.members import Library, Membership, Outcome, View
-from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failure
+from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failed, Failure
 from kubeproof.conformance.nodes.long_runs.reference import ReferenceMember, create_reference
 from kubeproof.conformance.nodes.long_runs.run import Case, Run, draw_run, repeat_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker, cut_case
 from kubeproof.conformance.nodes.long_runs.storm import Move
+from kubeproof.conformance.nodes.long_runs.trials import _protect_leader
 from kubeproof.conformance.nodes.node import Event
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP
 from kubeproof.conformance.nodes.protocol import Message, Option, Result
@@ -77,7 +82,7 @@ def test_a_joint_quorum_needs_both_majorities_and_no_learner() -> None:
 @pytest.mark.essential
 def test_runs_without_a_bug_check_the_properties_and_meet_only_known_hazards() -> None:
     library = create_reference()
-    runs = [draw_run(library, draw_features(seed, library.options, {})) for seed in range(25)]
+    runs = [draw_run(library, draw_features(seed, library.options, {})) for seed in range(40)]
     assert [key for run in runs for key, (failure, _) in run.failures.items() if not find_hazard(ETCD.name, failure)] == []
     # The reference has no futures.
     assert SENTENCES.keys() - {name for run in runs for name in run.cluster.checked} == {
@@ -109,7 +114,9 @@ def test_a_script_repeats_its_run_step_by_step() -> None:
         ("truncate_without_conflict", "acknowledged_entries_kept"),
         ("read_served_locally", "read_quorum"),
         ("pre_vote_answered_with_own_term", "no_panic: term should be set"),
-        pytest.param("vote_for_shorter_log", "leader_completeness", marks=pytest.mark.slow),
+        ("campaign_with_unapplied_conf_change", "campaign_awaits_changes"),
+        ("vote_for_shorter_log", "vote_needs_current_log"),
+        pytest.param("vote_for_shorter_log", "leader_completeness: after a violation of vote_needs", marks=pytest.mark.slow),
         pytest.param("commit_older_term_by_counting", "own_term_committed", marks=pytest.mark.slow),
     ],
 )
@@ -146,6 +153,42 @@ def test_a_leader_that_is_cut_off_must_step_down() -> None:
 
     library = create_reference()._replace(members=[WithoutLease() for _ in range(3)])
     assert run_calm(library, "failover", check_quorum=True) == ["lease_quorum: alone"]
+
+
+def test_a_stall_is_blamed_on_a_leader_that_has_stepped_down_before_it():
+    calm = Calm(Cluster(create_reference(), Features(0, 3, {}, 1, ())))
+    calm.converge()
+
+    def stall(*events):
+        with pytest.raises(Failed) as failed, _protect_leader(calm, "here"):  # noqa: PT012
+            for event in events:
+                calm.take(calm.leader, event)
+            raise Failed("leader_is_elected", "", "")
+        return failed.value.failure.make_key()
+
+    assert [stall(), stall(Event("restart"))] == ["leader_is_elected", "leader_stays: steps down here"]
+
+
+def test_a_lease_excuses_only_the_stale_reads_of_a_deposed_leader():
+    def serve_at_zero(_, outcome):
+        view, sends, results = outcome
+        stale = [structs.replace(sent, body={**sent.body, "index": 0}) if sent.type == "served" else sent for sent in sends]
+        return view, stale, results
+
+    assert run_calm(create_reference(), "read", lease_based_reads=True) == []
+    assert run_calm(edit_reference(serve_at_zero), "read", lease_based_reads=True) == [
+        "reads_are_linearizable: the latest leader confirms it by its lease"
+    ]
+    # The leader is cut off, and serves a read after its successor has committed.
+    features = Features(0, 3, {"lease_based_reads": True}, 1, ())
+    calm = Calm(cluster := Cluster(create_reference(), features))
+    calm.converge()
+    old = calm.leader
+    calm.running -= {old}
+    calm.cut_off = frozenset([old])
+    with mock.patch.object(calm, "_retire"):
+        calm.converge()
+    assert (calm.take(old, Event("read")) in cluster.reads.served, cluster.record.failures) == (True, {})
 
 
 def test_a_request_must_get_its_response() -> None:
@@ -189,7 +232,19 @@ def test_a_member_that_reports_no_vote_must_neither_campaign_nor_take_over() -> 
     only_first = Membership(frozenset({1}), learners=frozenset({2, 3}))
     library = edit_views(lambda view: structs.replace(view, membership=only_first))
     find("only_voters_campaign", {}, library)
-    find("transfer_goes_to_voter", {}, library)
+    find(f"transfer_goes_to_voter: {NAMED_TARGET}", {}, library)
+
+
+def test_a_target_that_was_a_voter_is_not_blamed_on_the_application():
+    calm = Calm(cluster := Cluster(create_reference(), Features(0, 3, {}, 1, ())))
+    calm.converge()
+    leader = calm.leader
+    target = min(calm.running - {leader})
+    calm.take(leader, Event("transfer_leader", target))
+    handover = cluster.history[-1]
+    demoted = structs.replace(handover.after, membership=Membership(calm.running - {target}))
+    cluster.authority.check(structs.replace(handover, event=Event("tick"), before=demoted, after=demoted))
+    assert [*cluster.record.failures] == ["transfer_goes_to_voter: the target has lost its vote during the transfer"]
 
 
 FORMER_VOTER = [

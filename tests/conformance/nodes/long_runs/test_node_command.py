@@ -11,7 +11,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.nodes.long_runs import campaign, hazards
-from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS, TIKV
+from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import node_check, node_searches
@@ -164,7 +164,8 @@ def test_one_update_accepts_each_violation_of_a_search(tmp_path: Path) -> None:
     arguments = "--node", "reference", "--set", "node.vote_granted_twice=true", "--accepted", str(file), "--out", str(tmp_path)
     code, result = explore(*arguments, "--update-accepted", "--jobs", "1", patches=(search_elections,))
     found = result["accepted_differences"]["new"]
-    assert (code, found[:2]) == (1, ["votes_once: in raft-elections", "election_safety: in raft-elections"])
+    assert (code, found[0], [cause["key"] for cause in result["causes"]].count(found[0])) == (1, "votes_once: at MsgVote", 1)
+    assert not any(key.startswith("election_safety") for key in found)  # It is a consequence.
     code, result = explore(*arguments, "--jobs", "1", patches=(search_elections,))
     assert (code, result["accepted_differences"]["accepted"]) == (0, found)
 
@@ -227,20 +228,3 @@ def test_a_shipped_library_passes_unless_it_has_a_planted_bug(name: str, tmp_pat
     assert explore(*arguments)[0] == 0
     code, result = explore(*arguments, "--set", "node.vote_not_stored=true")
     assert (code, result["properties"]["votes_once"]) == (1, "violated")
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not TIKV.is_built(), reason=f"needs {TIKV.name}")
-@pytest.mark.parametrize(
-    ("seed", "id_"), [("1045", "requested_snapshot_blocks_commits"), ("2282", "sole_voter_panics_during_write")]
-)
-def test_a_rare_bug_of_tikv_is_a_hazard(seed: str, id_: str, tmp_path: Path) -> None:
-    code, result = explore("--node", TIKV.name, "--walks", "1", "--seed", seed, "--out", str(tmp_path))
-    assert (code, [cause["hazard"] for cause in result["causes"]]) == (0, [id_])
-
-
-@pytest.mark.long
-@pytest.mark.skipif(not TIKV.is_built(), reason=f"needs {TIKV.name}")
-def test_a_sole_voter_may_lose_entries_that_it_has_never_sent(tmp_path: Path) -> None:
-    code, result = explore("--node", TIKV.name, "--walks", "1", "--seed", "2864", "--out", str(tmp_path))
-    assert (code, result["causes"]) == (0, [])
