@@ -5,7 +5,7 @@ It is the application of the explored model (systems/raft/model/process.py), who
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields, replace
 from typing import Any
@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.raft.model.changes import LEAVE
 from kubeproof.conformance.systems.raft.model.client import Served
 from kubeproof.conformance.systems.raft.model.process import ELECTION_TICK, Process
 from kubeproof.conformance.systems.raft.model.setup import Setup
-from kubeproof.impl.raft import Config
+from kubeproof.impl.raft import Config, ReadState
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeTransition, ConfChangeV2, conf_changes_from_string
 from kubeproof.impl.raft.config import Tracer
 from kubeproof.impl.raft.errors import ErrProposalDropped, ErrStepPeerNotFound
@@ -68,14 +68,20 @@ def create_reference() -> Library:
 
 
 class _LimitedProcess(Process):
-    """A process with further fields in its Config."""
+    """A process with further fields in its Config, which keeps the index at which each read was confirmed."""
 
     def __init__(self, setup: Setup, member: int, limits: Mapping[str, Any]) -> None:
         self._limits = limits
+        self.read_indexes: dict[bytes, int] = {}
         super().__init__(setup, member, pre_vote=setup.pre_vote, watch=None)
 
     def _build_config(self, trace: Tracer | None) -> Config:
         return replace(super()._build_config(trace), **self._limits)
+
+    def _confirm(self, reads: Iterable[ReadState]) -> None:
+        confirmed = [*reads]
+        self.read_indexes |= {read.request_ctx: read.index for read in confirmed}
+        super()._confirm(confirmed)
 
     def take_sent(self) -> list[object]:
         """Return what was sent since the last call."""
@@ -129,7 +135,8 @@ class ReferenceMember:
             if isinstance(body, Message):
                 sends.append(_convert_message(body))
             elif isinstance(body, Served):
-                sends.append(protocol.Message(process.id, SERVED, {"read": str(body.read), "index": body.index}))
+                index = min(body.index, process.read_indexes.get(b"%d" % body.read, body.index))
+                sends.append(protocol.Message(process.id, SERVED, {"read": str(body.read), "index": index}))
         return view, sends, ()
 
     def _cause(self, name: str, argument: Any) -> None:

@@ -109,13 +109,13 @@ impl Member {
         std::mem::take(&mut self.outbox)
     }
 
-    /// Returns the contexts of the reads that can be served now.
-    pub fn serve_reads(&mut self) -> Vec<Vec<u8>> {
+    /// Returns the reads that can be served now.
+    pub fn serve_reads(&mut self) -> Vec<ReadState> {
         let applied = self.node.store().applied;
         let (served, waiting): (Vec<_>, _) =
             self.reads.drain(..).partition(|read| read.index <= applied);
         self.reads = waiting;
-        served.into_iter().map(|read| read.request_ctx).collect()
+        served
     }
 
     /// Settles, and finishes all writes and applies.

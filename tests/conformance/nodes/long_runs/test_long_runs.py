@@ -112,6 +112,7 @@ def test_a_script_repeats_its_run_step_by_step() -> None:
     [
         ("vote_granted_twice", "votes_once"),
         ("truncate_without_conflict", "acknowledged_entries_kept"),
+        ("read_index_before_own_commit", "reads_are_linearizable"),
         ("read_served_locally", "read_quorum"),
         ("pre_vote_answered_with_own_term", "no_panic: term should be set"),
         ("campaign_with_unapplied_conf_change", "campaign_awaits_changes"),
