@@ -5,7 +5,7 @@ a demotion and a transfer, or they harm only progress. So each run draws its own
 a *storm* of faults, and then a *calm* in which the cluster must work again, like the liveness mode of TigerBeetle's simulator.
 
 - `members` is the interface of a running member, which `program` and `reference` implement.
-- `features` draws a run. `cluster` takes its steps, which `storm` and `calm` choose, the latter with `trials`.
+- `features` draws a run. `cluster` takes its steps, which `storm` chooses with its `network`, and `calm` with its `trials`.
 - `properties` lists what is checked. `safety`, `authority` and `reads` check each step, and `stalls` explains a lack of progress.
 - `run` puts these together, `shrinking` reduces a failure, and `story` words it, and `saving` writes it.
 - `campaign` takes many runs, and groups their failures by cause. `hazards` has the known bugs of the shipped releases.

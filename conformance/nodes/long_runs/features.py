@@ -64,10 +64,11 @@ def draw_features(
 ) -> Features:
     """Draw a run for a node with the `supported` options. Those that are `given`, and any `members`, are not drawn."""
     random = Random(f"features {seed}")
-    members = members or random.choice((2, 3, 3, 3, 4, 4, 5))
+    members = members or random.choice((2, 3, 3, 3, 4, 4, 4, 5, 5))
+    others = max(0, members - random.choice((1, 2, 2, 3, 3, 3, 3, 3)))  # Few bugs show with fewer than three voters.
     learners = int(given.get("learners", 0))
-    spares = min(int(given.get("spares", random.choice((0, 0, 1, 1, 2)))), max(0, members - learners - 1))
-    learners = min(int(given.get("learners", random.choice((0, 0, 1, 2)))), members - spares - 1)
+    spares = min(int(given.get("spares", min(random.choice((0, 0, 1, 1, 2)), others))), max(0, members - learners - 1))
+    learners = min(int(given.get("learners", min(random.choice((0, 0, 1, 2)), max(0, others - spares)))), members - spares - 1)
     drawn = {name: random.choice(values) for name, values in DRAWN.items()}
     for name, needed in _NEEDS.items():
         if not given.get(needed, drawn[needed]):
