@@ -21,6 +21,8 @@ from kubeproof.conformance.run.verdict import Result
 RUNS = 150
 PLANTED = {
     "learner_counted_as_voter": "commit_quorum",
+    "vote_for_shorter_log": "vote_needs_current_log",
+    "campaign_with_unapplied_conf_change": "campaign_awaits_changes",
     "pre_candidate_keeps_leader": "candidate_has_no_leader",
     "pre_candidate_keeps_votes": "pre_vote_quorum",
     "learner_refuses_votes": "refusal_has_reason",

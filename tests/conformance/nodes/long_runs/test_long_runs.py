@@ -230,7 +230,7 @@ def test_the_result_of_a_proposal_must_be_true(outcome: dict, cause: str) -> Non
 
 
 def test_a_member_that_reports_no_vote_must_neither_campaign_nor_take_over() -> None:
-    only_first = Membership(frozenset({1}), learners=frozenset({2, 3}))
+    only_first = Membership(frozenset({1}), learners=frozenset({2}))
     library = edit_views(lambda view: structs.replace(view, membership=only_first))
     find("only_voters_campaign", {}, library)
     find(f"transfer_goes_to_voter: {NAMED_TARGET}", {}, library)

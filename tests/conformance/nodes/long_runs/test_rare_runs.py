@@ -1,38 +1,51 @@
-"""Runs of the shipped libraries that take thousands of seeds to draw. Each has its features, so a new option leaves it alone."""
+"""Shrunk runs of the shipped libraries that take hundreds of seeds to draw. As scripts, they outlast changes of the storm."""
 
 import pytest
 
 from kubeproof.conformance.nodes.long_runs.features import FIXED, Features
 from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
-from kubeproof.conformance.nodes.long_runs.run import draw_run
+from kubeproof.conformance.nodes.long_runs.run import Case, repeat_run
+from kubeproof.conformance.nodes.long_runs.storm import Move
 from kubeproof.conformance.nodes.programs import TIKV
 
 
-def list_hazards(program, seed, members, switches, sweeps, trials, **numbers):
-    """Take a run, and return the hazard of each failure, or else its key."""
+def parse_move(text):
+    """Read "LABEL MEMBER EVENT [ARGUMENT]", or "LABEL MEMBER TYPE POSITION ORIGIN"."""
+    label, member, name, *rest = [int(word) if word.isdigit() else word for word in text.split()]
+    return Move(label, member, name, *(rest or [None]))
+
+
+def list_hazards(program, members, script, *, has_calm=False, **options):
+    """Take every step of a script, and return the hazard of each failure, or else its key."""
     if reason := program.explain_not_built():
         pytest.skip(reason)
+    moves = [*map(parse_move, script.split(","))]
     with open_library(program.name) as library:
-        options = {**FIXED, **dict.fromkeys(switches.split(), True), **numbers}
-        supported = {name: value for name, value in options.items() if name in library.options}
-        run = draw_run(library, Features(seed, members, supported, sweeps, tuple(trials.split())))
+        supported = {name: value for name, value in {**FIXED, **options}.items() if name in library.options}
+        run = repeat_run(library, Case(Features(0, members, supported, 3, ()), moves, has_calm))
+    assert run.script == moves
     return [getattr(find_hazard(program.name, failure), "id", key) for key, (failure, _) in run.failures.items()]
 
 
 def test_a_requested_snapshot_blocks_the_commits_of_tikv():
-    switches = "pre_vote check_quorum forward_proposals replace batch_append explicit request_snapshots"
-    numbers = {"page_bytes": 30, "uncommitted_bytes": 12, "trailing_logs": 2, "slow_applies": 1, "spares": 1}
-    assert list_hazards(TIKV, 1045, 3, switches, 3, "transfer", **numbers) == ["requested_snapshot_blocks_commits"]
+    script = """0 1 campaign, 1 2 MsgRequestPreVote 0 0, 2 1 MsgRequestPreVoteResponse 0 1, 3 2 MsgRequestVote 0 2,
+        4 1 MsgRequestVoteResponse 0 3, 5 2 MsgAppend 0 4, 6 2 request_snapshot"""
+    hazards = list_hazards(TIKV, 2, script, has_calm=True, pre_vote=True, request_snapshots=True)
+    assert hazards == ["requested_snapshot_blocks_commits"]
 
 
 def test_a_sole_voter_of_tikv_panics_during_a_write():
-    numbers = {"window": 2, "uncommitted_bytes": 12, "trailing_logs": 2, "slow_writes": 1, "slow_applies": 3, "learners": 1}
-    hazards = list_hazards(TIKV, 2282, 3, "check_quorum as_v2", 3, "idle rejoin restart", **numbers)
-    assert hazards == ["sole_voter_panics_during_write"]
+    script = """1 2 campaign, 2 1 MsgRequestVote 0 1, 3 2 MsgRequestVoteResponse 0 2, 7 1 MsgAppend 0 3,
+        8 2 MsgAppendResponse 0 7, 17 2 change_membership l1, 18 1 MsgAppend 0 17, 19 2 MsgAppendResponse 0 18,
+        48 2 change_membership v3, 54 2 change_membership r2, 97 2 compact, 398 2 restart, 409 2 campaign,
+        412 3 MsgRequestVote 0 409, 419 3 write, 420 2 MsgRequestVoteResponse 0 419, 421 3 MsgAppend 0 420,
+        422 2 MsgAppendResponse 0 421, 424 3 MsgSnapshot 0 422, 425 3 write, 426 2 MsgAppendResponse 0 425,
+        427 3 MsgAppend 0 426, 430 2 propose, 433 3 write, 434 2 MsgAppendResponse 0 433, 435 3 MsgAppend 0 434,
+        438 3 MsgAppend 1 434, 444 3 write, 445 2 MsgAppendResponse 0 444, 446 3 MsgAppend 0 445, 493 3 campaign"""
+    assert list_hazards(TIKV, 3, script, uncommitted_bytes=12, slow_writes=1, learners=1) == ["sole_voter_panics_during_write"]
 
 
 def test_a_sole_voter_may_lose_entries_that_it_has_never_sent():
-    numbers = {"window": 2, "slow_writes": 2, "slow_applies": 2, "spares": 1}
-    switches = "forward_proposals as_v2 report_unreachable"
-    assert list_hazards(TIKV, 2864, 2, switches, 1, "rejoin read restart transfer", **numbers) == []
+    script = "1 1 campaign, 2 1 propose, 3 1 restart, 4 1 campaign, 5 1 change_membership v2"
+    assert list_hazards(TIKV, 2, script, slow_writes=2, spares=1) == []
