@@ -25,10 +25,12 @@ _LOST_LEADER = "raft-lost-leader.md"
 _NON_VOTERS = "hashicorp-raft-non-voters.md"
 _STALE_ENTRIES = "hashicorp-raft-stale-entries.md"
 _FORMER_VOTER = Hazard("former_voter_blocks_election", _LOST_LEADER, (stalls.BEST_LOG_WITHOUT_VOTE,))
+_IGNORED_CANDIDATE = Hazard("candidate_never_learns_term", "raft-ignored-candidate.md", (stalls.name_refusal(Refusal.OUTRUN),))
 
 HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
     ETCD.name: (
         _FORMER_VOTER,
+        _IGNORED_CANDIDATE,
         Hazard("vote_requested_before_write", "etcd-raft-vote-request-before-write.md", (safety.CAMPAIGN_FORGOTTEN,)),
         Hazard("sole_voter_reads_early", "etcd-raft.md", (reads.SOLE_VOTER,)),
     ),
@@ -46,6 +48,7 @@ HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
         Hazard("old_snapshot_installed", "hashicorp-raft-recorded.md", (safety.SNAPSHOT_OF_KNOWN_ENTRY, safety.CHANGE_UNDONE)),
     ),
     TIKV.name: (
+        _IGNORED_CANDIDATE,
         Hazard("sole_voter_leads_before_write", "tikv-raft-sole-voter.md", (safety.CAMPAIGN_FORGOTTEN,)),
         Hazard("sole_voter_panics_during_write", "tikv-raft-sole-voter.md", (cluster.CAMPAIGN_WHILE_WRITING,)),
         Hazard("requested_snapshot_blocks_commits", "tikv-raft-requested-snapshot.md", (stalls.UNCOMMITTED_REQUESTED,)),

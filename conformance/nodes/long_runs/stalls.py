@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.nodes.long_runs.authority import Refusal, explain_refusal
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
-from kubeproof.conformance.nodes.long_runs.members import GRANTS, READ, REQUESTS, SNAPSHOT, View
+from kubeproof.conformance.nodes.long_runs.members import GRANTS, PRE_VOTE_REQUEST, READ, REQUESTS, SNAPSHOT, View
 from kubeproof.conformance.nodes.long_runs.properties import Failed
 from kubeproof.conformance.nodes.long_runs.steps import Step, name_members
 from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Role
@@ -115,7 +115,7 @@ def _list_requesters(history: Sequence[Step], leader: View) -> set[int]:
     """Return the members that wait for a snapshot with an entry which their leader has not committed."""
     requesters = set()
     for step in history:
-        if step.name == REQUEST_SNAPSHOT and step.sends and step.after.last[1] > leader.state.commit_index:
+        if step.name == REQUEST_SNAPSHOT and not step.is_refused and step.after.last[1] > leader.state.commit_index:
             requesters.add(step.member)
         elif step.name == RESTART:
             requesters.discard(step.member)
@@ -159,12 +159,18 @@ def _explain_lag(leader: int, number: int, views: Mapping[int, View], recent: Se
 def _collect_refusals(steps: Sequence[Step]) -> Refusals:
     """Return for each candidate the members that have not granted its last request."""
     refusals: dict[int, dict[int, Refusal]] = {}
+    had_chance: set[tuple[int, int]] = set()
     for step in steps:
         if step.has_sent(*REQUESTS):
             refusals.setdefault(step.member, {})
         if step.packet and step.name in REQUESTS:
-            of_candidate = refusals.setdefault(step.packet.sender, {})
-            of_candidate[step.member] = explain_refusal(step.before, step.packet)
+            candidate = step.packet.sender
+            if step.name == PRE_VOTE_REQUEST or (step.packet.message.term or 0) > step.before.state.term:
+                had_chance.add((candidate, step.member))
+            reason = explain_refusal(step.before, step.packet)
+            if reason in (Refusal.NON_VOTER, Refusal.STRANGER) and (candidate, step.member) not in had_chance:
+                reason = Refusal.OUTRUN
+            refusals.setdefault(candidate, {})[step.member] = reason
         for message in step.sends:
             if message.purpose in GRANTS:
                 refusals.get(message.to, {}).pop(step.member, None)

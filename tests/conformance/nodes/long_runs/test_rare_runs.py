@@ -49,3 +49,10 @@ def test_a_sole_voter_of_tikv_panics_during_a_write():
 def test_a_sole_voter_may_lose_entries_that_it_has_never_sent():
     script = "1 1 campaign, 2 1 propose, 3 1 restart, 4 1 campaign, 5 1 change_membership v2"
     assert list_hazards(TIKV, 2, script, slow_writes=2, spares=1) == []
+
+
+def test_a_request_for_a_snapshot_counts_although_it_waits_for_a_write():
+    script = """1 1 campaign, 2 1 write, 3 2 MsgRequestVote 0 2, 4 2 write, 5 1 MsgRequestVoteResponse 0 4, 6 2 MsgAppend 0 5,
+        7 2 request_snapshot"""
+    hazards = list_hazards(TIKV, 2, script, has_calm=True, request_snapshots=True, slow_writes=2)
+    assert hazards == ["requested_snapshot_blocks_commits"]
