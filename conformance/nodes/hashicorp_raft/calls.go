@@ -5,6 +5,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -67,8 +68,20 @@ func (m *member) read(e event) {
 			}
 			c.barrierTerm = term
 		}
-		return r.VerifyLeader()
+		return verification{r.VerifyLeader()}
 	})
+}
+
+// verification has one error for a lost leadership. If a follower refuses several reads at once, the order of a map
+// decides which of them gets ErrNotLeader, and which ErrLeadershipLost.
+type verification struct{ raft.Future }
+
+func (v verification) Error() error {
+	err := v.Future.Error()
+	if errors.Is(err, raft.ErrNotLeader) {
+		return raft.ErrLeadershipLost
+	}
+	return err
 }
 
 // served is the response to a read. As the client is no member, it is a message of the member to itself.

@@ -1,8 +1,10 @@
 // The ticks by which a long run drives the real timers of hashicorp/raft: heartbeats, elections, the lease and transfers.
 //
 // The library draws each timeout at random, and a run must be repeatable. A follower or candidate draws in one goroutine,
-// so a seed suffices. A leader's goroutines draw in no fixed order, but each of their timers is shorter than a tick, and
-// ends in a request that waits for the next step.
+// so a seed suffices. A leader's goroutines draw in no fixed order. Each of their timers is shorter than a tick and ends
+// in a request that waits for a later step, so the order decides only when in a tick they send.
+//
+// No seed decides a `select` with several ready cases, so the adapter must keep the library from reaching one.
 
 package main
 
@@ -36,6 +38,9 @@ func (m *member) seedTimeouts() {
 func (m *member) tick() {
 	m.clock.ticks++
 	m.clock.end = time.Now().Add(tickTime)
+	// A leader may have stepped down in an earlier tick of this step. If a request of its term failed now, the goroutine
+	// would choose at random between stopping and sending more.
+	m.forgetObsolete()
 	m.fastForward(func() {
 		for {
 			p := m.takePending(func(p *pending) bool { return p.tick+requestTicks <= m.clock.ticks })

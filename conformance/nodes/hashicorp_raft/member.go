@@ -193,15 +193,22 @@ func (m *member) collect(answered *pending) []*pending {
 			p.UpTo = answered.UpTo // the same call of replicateTo goes on
 		}
 	}
-	m.pending = slices.DeleteFunc(append(m.pending, sent...), func(p *pending) bool {
+	m.pending = append(m.pending, sent...)
+	m.forgetObsolete()
+	slices.SortStableFunc(m.pending, inOrder)
+	return sent
+}
+
+// forgetObsolete leaves the goroutines of a former role blocked for good: their requests neither succeed nor fail.
+func (m *member) forgetObsolete() {
+	followers := m.followers()
+	m.pending = slices.DeleteFunc(m.pending, func(p *pending) bool {
 		if p.Request.asksForVote() {
 			return m.raft.State() != raft.Candidate
 		}
 		_, follows := followers[p.To]
 		return !follows && p.Request.Type != timeoutNow // Until that returns, a later term refuses proposals, too.
 	})
-	slices.SortStableFunc(m.pending, inOrder)
-	return sent
 }
 
 // inOrder orders requests by their receivers, and by the goroutines that send them.
