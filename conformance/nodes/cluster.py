@@ -71,8 +71,8 @@ class Delivered(NamedTuple):
 class Cluster:
     """The system: a component for each node. If nodes are `connected`, a broken connection loses its messages in flight.
 
-    Events that consume a budget in `never` do not happen. Neither does a step whose failures all have their keys in `known`, so
-    a search finds neither these nor their consequences, but any other cause of the same violation.
+    Events that consume a budget in `never` do not happen. A failure whose key is `known` is no violation, so a search goes on
+    to the other causes of the same property.
     """
 
     node: Node
@@ -135,6 +135,7 @@ class Cluster:
         try:
             result = call_node()
         except Panic as panic:
+            # A member that has panicked takes no further step, so nothing is lost without this one.
             is_known = causes.make_key("no_panic", causes.name_panic(str(panic))) in self.known
             return None if is_known else Step(Panicked(member.number, str(panic)))
         if result is None:
@@ -144,8 +145,6 @@ class Cluster:
         state = advance_member(member, self.observe(member), reached, result, event)
         if state.broken and self.known:
             new = [name for name in state.broken if causes.make_key(name, _name_cause(cause)) not in self.known]
-            if not new:
-                return None
             state = state._replace(broken=tuple(new))
         return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in result.sends]))
 
@@ -180,7 +179,7 @@ def model(
     - Without a `capacity`, messages are datagrams. At most `messages` are in flight, and arrive in any order; `drops` of them
       are lost, and `duplicates` arrive twice.
     - Only the first `candidates` members campaign; 0 means all.
-    - `leaves_out` names properties that are not checked, and the keys of failures whose steps are not taken (causes.py).
+    - `leaves_out` names properties that are not checked, and the keys of single failures that are not (causes.py).
     - With `recovery`, a leader must also be able to commit: see properties.can_commit.
     - With `symmetry`, states that differ only in the numbers of candidates are equal. InvalidInput if the node cannot be
       renamed.

@@ -14,6 +14,7 @@ from kubeproof.conformance.explore.plain import generate_successors, make_initia
 from kubeproof.conformance.explore.predicates import get_arity
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Eventually, Model, Property, Recoverable
 from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.acceptance import read_property
 from kubeproof.conformance.run.details.exploration import ExploredScenario, SearchBound
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.scenarios.own_model import is_own
@@ -71,7 +72,7 @@ def list_property_ids(model: Model) -> list[str]:
 
 def find_inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
     """Return the properties that no search of this model checks, each with the reason."""
-    reasons = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out") | dict(model.not_guaranteed)
+    reasons = dict.fromkeys(map(read_property, scenario.leaves_out), "the scenario leaves it out") | dict(model.not_guaranteed)
     components = len(model.component_names)
     for property_ in (*model.always, *model.observable):
         if (size := get_arity(property_, components)) > components:

@@ -24,7 +24,7 @@ from kubeproof.conformance.nodes.long_runs.saving import Saved, write_long_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker
 from kubeproof.conformance.nodes.long_runs.story import describe_start, tell_story
 from kubeproof.conformance.nodes.options import validate_node_options
-from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key, omit_accepted
+from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key, omit_accepted, read_property
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.node import NodeDetails, NodeProblem
@@ -49,7 +49,7 @@ HAZARD_STEPS_MAX = 10_000
 
 @dataclass
 class NodeCheck:
-    """The check of one node. The hazards in `forbids` are violations, and the properties in `leaves_out` are ignored."""
+    """The check of one node. The hazards in `forbids` are violations, and the properties and keys in `leaves_out` are ignored."""
 
     plan: Plan
     limits: Limits
@@ -100,14 +100,13 @@ class NodeCheck:
         account = self._account
         details.long_runs = tally.runs
         details.walked = tally.steps
-        omitted = dict.fromkeys(self.leaves_out, "the scenario leaves it out")
-        omitted |= {name: f"it does not apply with {option}" for name, option in EXEMPTIONS.items() if plan.given.get(option)}
+        exempt = {name: f"it does not apply with {option}" for name, option in EXEMPTIONS.items() if plan.given.get(option)}
+        omitted = dict.fromkeys(map(read_property, self.leaves_out), "the scenario leaves it out") | exempt
         account.checked += [name for name in SENTENCES if tally.checked[name] and name not in omitted]
         account.outside |= {name: "no long run has come to it" for name in SENTENCES if name not in account.checked} | omitted
-        examples = [tally.examples[key] for key, _ in tally.failed.most_common()]
-        examples = [example for example in examples if example.failure.property not in omitted]
-        searched = {problem.key for problem in details.causes}  # A search has the shortest example.
-        examples = [example for example in examples if example.failure.make_key() not in searched]
+        # If a search has found the same failure, it has the shortest example.
+        skipped = {*self.leaves_out, *exempt, *(problem.key for problem in details.causes)}
+        examples = [tally.examples[key] for key, _ in tally.failed.most_common() if skipped.isdisjoint((key, read_property(key)))]
         tasks = []
         for example in examples:
             failure = example.failure

@@ -165,7 +165,6 @@ func (a *asked) step(asks call) (told stepped) {
 	} else {
 		a.member.receive(*asks.Message)
 	}
-	a.member.checkLog()
 	return stepped{Sends: a.member.sent, Results: a.member.results}
 }
 

@@ -16,6 +16,7 @@ from kubeproof.conformance.nodes.long_runs.members import (
     PRE_VOTE_REQUEST,
     REFUSALS,
     REQUESTS,
+    SNAPSHOT,
     TIMEOUT_NOW,
     View,
     is_change,
@@ -27,6 +28,7 @@ from kubeproof.conformance.systems.raft.model.member import ANSWER, TRANSFER, WR
 
 NAMED_TARGET = "the application has named a non-voter as the target"
 HANDED_OVER = "a non-voter campaigns when it is told to take over"
+LOG_SHORTENED = "a snapshot has just replaced a conflicting log that was no shorter"
 
 
 class Refusal(StrEnum):
@@ -73,8 +75,10 @@ class Authority:
         """What each member has acknowledged to a leader in a term."""
         self._targets: dict[int, object] = {}
         """The target that the application has named for a leader's latest transfer; 0 if it has named none."""
-        self._was_voter: dict[object, bool] = {}
-        """Whether each member was a voter when it was last named as a target."""
+        self._was_voter: dict[tuple[int, object], bool] = {}
+        """Whether a target was a voter for the member at which it was last named. A follower names only itself."""
+        self._shortened: set[int] = set()
+        """The members whose last entry is that of a snapshot, which has replaced a log that was no shorter."""
         self._known: dict[int, int] = {}
         """The commit index with which each member has last started a campaign, unless it has restarted since."""
 
@@ -85,7 +89,7 @@ class Authority:
         elif step.event and step.event.name == TRANSFER and not step.is_refused:
             target = step.event.argument
             self._targets[step.member] = target
-            self._was_voter[target] = target in step.before.membership.electorate
+            self._was_voter[step.member, target] = target in step.before.membership.electorate
         if step.after is not step.before:
             self._check_change(step)
         for message in step.sends:
@@ -118,6 +122,8 @@ class Authority:
         if step.before.last <= request.view.last or is_repeated:
             return
         cause = "a pre-vote" if step.name == PRE_VOTE_REQUEST else ""
+        if self._shortened & {step.member, request.sender}:
+            cause = LOG_SHORTENED
         logs = f"its log ends at {step.before.name_last_entry()}, and the candidate's at {request.view.name_last_entry()}"
         self._report(step, "vote_needs_current_log", cause, f"member {step.member} votes for member {request.sender}, but {logs}")
 
@@ -126,7 +132,9 @@ class Authority:
         if explain_refusal(step.before, request) is not Refusal.NONE:
             return
         cause = ""
-        if step.before.state.leader == request.sender:
+        if self._shortened & {step.member, request.sender}:
+            cause = LOG_SHORTENED
+        elif step.before.state.leader == request.sender:
             cause = "the candidate was its leader"
         elif not step.before.membership.has_vote(step.member):
             cause = "it is a non-voter in its own membership"
@@ -139,6 +147,8 @@ class Authority:
         after = step.after.state
         if after.voted_for:
             self._votes[after.voted_for, after.term].add(number)
+        if step.name == RESTART or step.after.last != step.before.last:
+            self._note_last_entry(step)
         if step.name == RESTART:
             self._known.pop(number, None)
         elif step.after.applied > step.before.applied and step.after.membership != step.before.membership:
@@ -157,9 +167,15 @@ class Authority:
             holders = [peer for peer, index in matches.items() if index >= after.commit_index]
             self._check_quorum(step, "commit_quorum", holders, f"commits entry {after.commit_index} with the acknowledgements")
 
+    def _note_last_entry(self, step: Step) -> None:
+        if step.name != SNAPSHOT:
+            self._shortened.discard(step.member)
+        elif step.after.last[1] <= step.before.last[1]:
+            self._shortened.add(step.member)
+
     def _check_campaign(self, step: Step) -> None:
         number = step.member
-        self._checked.update(("only_voters_campaign", "candidate_has_no_leader", "campaign_awaits_changes"))
+        self._checked.update(("only_voters_campaign", "candidate_has_no_leader"))
         self._known[number] = step.before.state.commit_index
         if not (step.before.membership.has_vote(number) or step.after.membership.has_vote(number)):
             cause = HANDED_OVER if step.name == TIMEOUT_NOW else "a non-voter campaigns at its timeout"
@@ -170,9 +186,11 @@ class Authority:
     def _check_applied_change(self, step: Step) -> None:
         """Check a campaign in retrospect, since only now does it show that the library acts on a change when it applies it."""
         before = step.before.state
-        if (before.log, before.commit_index) != (step.after.state.log, step.after.state.commit_index):
+        after = step.after.state
+        if step.member not in self._known or (before.log, before.commit_index) != (after.log, after.commit_index):
             return
-        last = min(step.after.applied, self._known.get(step.member, 0))
+        self._checked["campaign_awaits_changes"] += 1
+        last = min(step.after.applied, self._known[step.member])
         if changes := [
             entry.index for entry in before.log if step.before.applied < entry.index <= last and is_change(entry.data)
         ]:
@@ -194,7 +212,8 @@ class Authority:
         self._checked["transfer_goes_to_voter"] += 1
         if step.before.membership.has_vote(target) or step.after.membership.has_vote(target):
             return
-        cause = "the target has lost its vote during the transfer" if self._was_voter.get(target) else NAMED_TARGET
+        was_voter = self._was_voter.get((step.member, target), self._was_voter.get((target, target)))
+        cause = "the target has lost its vote during the transfer" if was_voter else NAMED_TARGET
         if self._targets.get(step.member) == 0:
             cause = "the library has chosen the target"
         message = f"member {step.member} hands over to member {target}, but has {step.before.membership}"

@@ -35,9 +35,9 @@ class Cluster:
         self.history: list[Step] = []
         self.record = Record()
         self.checked = self.record.checked
-        self.safety = Safety(self.checked)
+        self.safety = Safety(self.record)
         self.authority = Authority(self.record)
-        self.reads = Reads(self.record, has_leases=bool(features.options.get("lease_based_reads")))
+        self.reads = Reads(self.record, by_lease=bool(features.options.get("lease_based_reads")))
         self.dismissed: set[int] = set()
         """The members whose removal or demotion was requested."""
         self._removed: set[int] = set()

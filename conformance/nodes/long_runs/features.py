@@ -44,8 +44,8 @@ _NEEDS = {"window_bytes": "page_bytes", "lease_based_reads": "check_quorum", "pr
 """Options that are drawn only together with another one."""
 SLOW_THREADS = ("slow_writes", "slow_answers", "slow_applies")
 ALL_DRAWN = (*DRAWN, *SLOW_THREADS, "apply_while_writing")
-EXEMPTIONS = {"refusal_has_reason": "priorities"}
-"""Properties that do not apply if the user sets an option, which is never drawn."""
+EXEMPTIONS = {"read_quorum": "lease_based_reads", "refusal_has_reason": "priorities"}
+"""Properties that apply to no run if the user sets an option."""
 
 
 class Features(Struct, frozen=True, forbid_unknown_fields=True):

@@ -43,6 +43,7 @@ HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
         Hazard("read_awaits_removed_member", _NON_VOTERS, (stalls.READ_AWAITS_REMOVED,)),
         Hazard("transfer_to_non_voter", _NON_VOTERS, (authority.NAMED_TARGET, authority.HANDED_OVER)),
         Hazard("stale_entries_kept", _STALE_ENTRIES, (safety.SUPERSEDED_ENTRY, safety.CONFLICT_KEPT)),
+        Hazard("stale_last_entry_decides_vote", _STALE_ENTRIES, (authority.LOG_SHORTENED,)),
         Hazard("compacted_entries_rejected", _STALE_ENTRIES, (stalls.COMPACTED_REJECTED,)),
         Hazard("snapshot_loop", _STALE_ENTRIES, (stalls.SNAPSHOT_REPEATED,)),
         Hazard("old_snapshot_installed", "hashicorp-raft-recorded.md", (safety.SNAPSHOT_OF_KNOWN_ENTRY, safety.CHANGE_UNDONE)),

@@ -60,6 +60,13 @@ class Failure(NamedTuple):
         return make_key(self.property, self.cause)
 
 
+class Origin(NamedTuple):
+    """A step after which Raft's guarantees no longer hold. It is the cause of each later failure of the run."""
+
+    cause: str
+    sentence: str
+
+
 class Record:
     """What the checks of a run report. `failures` has the first failure with each key, and the label of its step."""
 
@@ -67,9 +74,12 @@ class Record:
         self.failures: dict[str, tuple[Failure, int]] = {}
         self.checked: Counter[str] = Counter()
         """The properties that could have failed."""
+        self.origin: Origin | None = None
 
     def note(self, failure: Failure, label: int) -> None:
         """Keep a failure."""
+        if self.origin:
+            failure = failure._replace(cause=self.origin.cause, why=(self.origin.sentence, *failure.why))
         self.failures.setdefault(failure.make_key(), (failure, label))
 
 

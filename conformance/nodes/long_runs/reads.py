@@ -28,11 +28,11 @@ class _Read(NamedTuple):
 class Reads:
     """The reads of one run. `served` and `refused` have the labels of those with a response. Labels also tell the time."""
 
-    def __init__(self, record: Record, *, has_leases: bool) -> None:
+    def __init__(self, record: Record, *, by_lease: bool) -> None:
         self.served: set[int] = set()
         self.refused: set[object] = set()
         self._record = record
-        self._has_leases = has_leases
+        self._by_lease = by_lease
         self._reads: dict[str, _Read] = {}
         self._last_command = 0
         """The highest index of an applied command, whose client may have got its response."""
@@ -86,7 +86,7 @@ class Reads:
         if number != read.member:
             raise Failed("read_served_where_asked", "", f"member {number} serves a read of member {read.member}")
         self.served.add(read.label)
-        if not self._has_leases:
+        if not self._by_lease:
             self._check_quorum(step, read)
         elif self._deposed >= read.label:
             return  # The clocks of a storm keep no lease, so a deposed leader may have confirmed the read.
@@ -105,7 +105,7 @@ class Reads:
     def _explain_stale_read(self, read: _Read) -> str:
         if self._unsettled >= read.label:
             return SOLE_VOTER
-        if self._has_leases:
+        if self._by_lease:
             return "the latest leader confirms it by its lease"
         if cause := self._explain_lacking_quorum(read, self._delivered):
             return cause

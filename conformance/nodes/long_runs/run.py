@@ -62,17 +62,16 @@ def repeat_run(library: Library, case: Case) -> Run:
 
 def _conclude(script: Sequence[Move], cluster: Cluster, last: Failure | None) -> Run:
     if last is not None:
-        if origin := cluster.safety.origin:
-            last = last._replace(cause=origin.cause, why=(origin.sentence, *last.why))
-        elif last.property in _CONSEQUENCES:
+        if last.property in _CONSEQUENCES:
             last = _blame_earlier(last, cluster)
         cluster.record.note(last, cluster.history[-1].label)
     return Run(script, cluster, cluster.record.failures)
 
 
 def _blame_earlier(last: Failure, cluster: Cluster) -> Failure:
-    """Name the earlier violation that has led to this one, so that accepting it hides no other cause."""
+    """Name an earlier violation that may have led to this one. It becomes the cause if the failure has none of its own."""
     for earlier, _ in cluster.record.failures.values():
         if earlier.property in _PREMISES:
-            return last._replace(cause=f"after a violation of {earlier.property}", why=(earlier.message, *last.why))
+            cause = last.cause or f"after a violation of {earlier.property}"
+            return last._replace(cause=cause, why=(f"before that, {earlier.message}", *last.why))
     return last

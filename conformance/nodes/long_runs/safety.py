@@ -5,11 +5,10 @@ A ledger finds more than a comparison of the present states would, since members
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from typing import NamedTuple
+from collections import defaultdict
 
 from kubeproof.conformance.nodes.long_runs.members import SNAPSHOT, VOTE_REQUEST, View, is_change
-from kubeproof.conformance.nodes.long_runs.properties import Failed
+from kubeproof.conformance.nodes.long_runs.properties import Failed, Origin, Record
 from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.member import find_violated_properties
 from kubeproof.conformance.nodes.narration import describe_changes
@@ -26,18 +25,12 @@ CHANGE_UNDONE = "a delayed snapshot undoes a later change of membership"
 SNAPSHOT_OF_KNOWN_ENTRY = "a member installs a snapshot although it has later entries"
 
 
-class Origin(NamedTuple):
-    """A step after which Raft's guarantees no longer hold. It is the cause of whichever failure ends the run."""
-
-    cause: str
-    sentence: str
-
-
 class Safety:
     """The ledger of one run."""
 
-    def __init__(self, checked: Counter[str]) -> None:
-        self._checked = checked
+    def __init__(self, record: Record) -> None:
+        self._record = record
+        self._checked = record.checked
         self._leaders: dict[int, int] = {}
         self._entries: dict[tuple[int, int], tuple[object, int]] = {}
         """The data of each entry and the term before it, by index and term."""
@@ -51,7 +44,6 @@ class Safety:
         """The terms in which each member has sent messages as a candidate or a leader."""
         self._erased: dict[int, int] = {}
         """The member that has forgotten such a term in a crash, by term."""
-        self.origin: Origin | None = None
 
     def check(self, step: Step) -> None:
         """Raise Failed if a step is not safe."""
@@ -89,10 +81,10 @@ class Safety:
             self._forget_unnoticed_terms(step.member, after.term)
         if is_elected and after.term in self._erased:
             crash = f"member {self._erased[after.term]} has crashed before it stored term {after.term}, in which it campaigned"
-            self.origin = Origin(CAMPAIGN_FORGOTTEN, f"{crash}, and then member {step.member} was elected in that term")
+            self._record.origin = Origin(CAMPAIGN_FORGOTTEN, f"{crash}, and then member {step.member} was elected in that term")
         if step.name == SNAPSHOT and _undoes_change(step):
             sentence = f"member {step.member} has taken the membership of a snapshot, although it keeps a later change"
-            self.origin = Origin(CHANGE_UNDONE, sentence)
+            self._record.origin = Origin(CHANGE_UNDONE, sentence)
         if step.after.applied < step.before.applied and not restarts:
             cause = SNAPSHOT_OF_KNOWN_ENTRY if step.name == SNAPSHOT else step.name_cause()
             message = (

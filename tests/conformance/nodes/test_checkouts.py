@@ -190,6 +190,36 @@ def test_a_panic_or_a_print_during_the_start_is_quoted(statement: str, problem: 
 
 @pytest.mark.long
 @needs(ETCD)
+@pytest.mark.parametrize(
+    ("file", "old", "new", "panic"),
+    [
+        (
+            "log_unstable.go",
+            "(u.entries, ents...)",
+            "(u.entries, ents[0], ents[0])",
+            "the unstable log has entry 1 in place of 2",
+        ),
+        (
+            "rawnode.go",
+            "HasReady() bool {",
+            "HasReady() bool {\nif rn.raft.Term > 0 { return true }",
+            "the library has another Ready after each one",
+        ),
+    ],
+    ids=["gap", "loop"],
+)
+def test_a_gap_in_the_log_or_an_endless_loop_is_blamed_on_the_library(file, old, new, panic, check_out):
+    checkout = check_out(ETCD)
+    edit(checkout, file, old, new)
+    talk = Conversation(shlex.quote(str(build_checkout(str(checkout)))), 1, {"long_run": True}, TIMEOUT_S)
+    try:
+        assert take_steps(talk, Step(Event("campaign"))) == panic
+    finally:
+        talk.end()
+
+
+@pytest.mark.long
+@needs(ETCD)
 def test_the_compilers_error_is_shown(check_out: Checkout) -> None:
     checkout = check_out(ETCD)
     (checkout / "mine.go").write_text("package raft\n\nvar a = missing\nvar b = lacking\n")

@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.plain import GlobalState, generate_successors
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.cluster import BREAK, model
 from kubeproof.conformance.nodes.member import Member, Panicked
-from kubeproof.conformance.nodes.node import CAMPAIGN, State
+from kubeproof.conformance.nodes.node import CAMPAIGN, Answer, State
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -125,6 +125,18 @@ def test_a_known_cause_hides_no_other_of_its_property():
     assert find_last_step(Forgetful(2), "term_never_falls: at restart") == ("term_never_falls", "at propose")
     assert find_last_step(Forgetful(2), "term_never_falls: at propose") == ("term_never_falls", "at restart")
     assert find_last_step(Forgetful(2), "term_never_falls: at propose", "term_never_falls: at restart") is None
+
+
+def test_a_known_failure_hides_none_that_follows_it():
+    class Fragile(Counters):
+        """After it has lost its term in a restart, it panics at a proposal."""
+
+        def step(self, number, state, event):
+            if event.name == "restart" and state[0]:
+                return Answer((0, 1))
+            return super().step(number, state, event)
+
+    assert find_last_step(Fragile(2, dies_at=2), "term_never_falls: at restart") == ("no_panic", "one too many")
 
 
 def test_a_known_panic_hides_no_other():

@@ -10,6 +10,9 @@ use crate::disk::Disk;
 use crate::fetches::Fetches;
 use crate::setup::Setup;
 
+/// Only an endless loop has so many Readys in one step. It would soon fill the memory.
+const READYS_MAX: u32 = 2000;
+
 /// A write that the library can read already, but that a crash would lose.
 pub struct Write {
     /// The last Ready that is complete with this write.
@@ -98,7 +101,10 @@ impl Member {
 
     /// Handles all Readys, and returns the messages that are sent.
     pub fn settle(&mut self) -> Vec<Message> {
+        let mut count = 0;
         while self.node.has_ready() {
+            count += 1;
+            assert!(count <= READYS_MAX, "the library has another Ready after each one");
             self.handle_ready();
         }
         if self.writes.is_empty() {

@@ -10,18 +10,19 @@ from msgspec import structs
 
 from kubeproof.conformance.nodes.long_runs import stalls
 from kubeproof.conformance.nodes.long_runs.authority import NAMED_TARGET
-from kubeproof.conformance.nodes.long_runs.calm import Calm
+from kubeproof.conformance.nodes.long_runs.calm import FIRST_LABEL, Calm
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.features import SLOW_THREADS, Features, draw_features
 from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, find_hazard
 from kubeproof.conformance.nodes.long_runs.members import Library, Membership, Outcome, View
-from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failed, Failure
+from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failed, Failure, Origin, Record
 from kubeproof.conformance.nodes.long_runs.reference import ReferenceMember, create_reference
 from kubeproof.conformance.nodes.long_runs.run import Case, Run, draw_run, repeat_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker, cut_case
 from kubeproof.conformance.nodes.long_runs.storm import Move
+from kubeproof.conformance.nodes.long_runs.story import describe_step
 from kubeproof.conformance.nodes.long_runs.trials import _protect_leader
-from kubeproof.conformance.nodes.node import Event
+from kubeproof.conformance.nodes.node import Event, Role
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP
 from kubeproof.conformance.nodes.protocol import Message, Option, Result
 from kubeproof.conformance.run.limits import Limits
@@ -73,6 +74,12 @@ def run_calm(library: Library, trial: str, **options: Option) -> list[str]:
     return [*repeat_run(library, Case(features, [], has_calm=True)).failures]
 
 
+@pytest.fixture(scope="module")
+def runs():
+    library = create_reference()
+    return [draw_run(library, draw_features(seed, library.options, {})) for seed in range(40)]
+
+
 def test_a_joint_quorum_needs_both_majorities_and_no_learner() -> None:
     joint = Membership(frozenset({1, 2, 4}), frozenset({1, 2, 3}), frozenset({5}))
     assert [joint.is_quorum(group) for group in ({1, 2}, {1, 3, 4}, {1, 4, 5}, {1, 3, 5})] == [True, True, False, False]
@@ -80,9 +87,7 @@ def test_a_joint_quorum_needs_both_majorities_and_no_learner() -> None:
 
 
 @pytest.mark.essential
-def test_runs_without_a_bug_check_the_properties_and_meet_only_known_hazards() -> None:
-    library = create_reference()
-    runs = [draw_run(library, draw_features(seed, library.options, {})) for seed in range(40)]
+def test_runs_without_a_bug_check_the_properties_and_meet_only_known_hazards(runs) -> None:
     assert [key for run in runs for key, (failure, _) in run.failures.items() if not find_hazard(ETCD.name, failure)] == []
     # The reference has no futures.
     assert SENTENCES.keys() - {name for run in runs for name in run.cluster.checked} == {
@@ -97,6 +102,23 @@ def test_no_drawn_option_overrides_a_given_one() -> None:
         options = draw_features(seed, supported, {"apply_while_writing": True}).options
         assert options["apply_while_writing"]
         assert not any(map(options.get, SLOW_THREADS))
+
+
+def test_an_option_is_drawn_only_with_the_one_that_it_needs():
+    supported = create_reference().options
+    leases = [
+        {draw_features(seed, supported, {"check_quorum": given}).options.get("lease_based_reads") for seed in range(40)}
+        for given in (False, True)
+    ]
+    assert leases == [{None}, {False, True}]
+
+
+def test_storms_reach_what_the_bugs_of_raft_need(runs):
+    storms = [[step for step in run.cluster.history if step.label < FIRST_LABEL] for run in runs]
+    terms = [{step.after.state.term for step in storm if step.after.state.role is Role.LEADER} for storm in storms]
+    assert sum(len(led) > 1 for led in terms) > 20
+    assert sum(any(step.name == "snapshot" for step in storm) for storm in storms) > 5
+    assert any("overwrites its log" in describe_step(step) for storm in storms for step in storm)
 
 
 def test_a_script_repeats_its_run_step_by_step() -> None:
@@ -116,7 +138,7 @@ def test_a_script_repeats_its_run_step_by_step() -> None:
         ("read_served_locally", "read_quorum"),
         ("pre_vote_answered_with_own_term", "no_panic: term should be set"),
         ("campaign_with_unapplied_conf_change", "campaign_awaits_changes"),
-        ("vote_for_shorter_log", "vote_needs_current_log"),
+        ("vote_for_shorter_log", "vote_needs_current_log: a pre-vote"),
         pytest.param("vote_for_shorter_log", "leader_completeness: after a violation of vote_needs", marks=pytest.mark.slow),
         pytest.param("commit_older_term_by_counting", "own_term_committed", marks=pytest.mark.slow),
     ],
@@ -296,3 +318,11 @@ def test_no_step_of_a_shrunk_failure_can_be_omitted() -> None:
     assert len(case.script) < len(run.script) / 2
     for move in case.script:
         assert key not in repeat_run(library, case._replace(script=[other for other in case.script if other != move])).failures
+
+
+def test_only_the_failures_after_an_origin_have_its_cause():
+    record = Record()
+    record.note(Failure("pre_vote_quorum", "too few voters", ""), 1)
+    record.origin = Origin("a change is undone", "")
+    record.note(Failure("pre_vote_quorum", "too few voters", ""), 2)
+    assert [*record.failures] == ["pre_vote_quorum: too few voters", "pre_vote_quorum: a change is undone"]

@@ -165,9 +165,23 @@ def test_one_update_accepts_each_violation_of_a_search(tmp_path: Path) -> None:
     code, result = explore(*arguments, "--update-accepted", "--jobs", "1", patches=(search_elections,))
     found = result["accepted_differences"]["new"]
     assert (code, found[0], [cause["key"] for cause in result["causes"]].count(found[0])) == (1, "votes_once: at MsgVote", 1)
-    assert not any(key.startswith("election_safety") for key in found)  # It is a consequence.
+    assert found[1] == "election_safety: in raft-elections"
     code, result = explore(*arguments, "--jobs", "1", patches=(search_elections,))
     assert (code, result["accepted_differences"]["accepted"]) == (0, found)
+
+
+@pytest.mark.parametrize("walks", [(), ("--walks", "3")], ids=["search", "long runs"])
+def test_a_key_that_a_scenario_leaves_out_is_neither_reported_nor_said_to_hold(walks, tmp_path):
+    scenario = {"system": "raft-nodes", "node": "reference", "size": {"members": 3, "terms": 1, "proposals": 0}}
+    scenario["node_options"] = {"vote_granted_twice": True}
+    file = tmp_path / "twice.yaml"
+
+    def judge(key):
+        file.write_text(json.dumps({**scenario, "leaves_out": [key, "election_safety"]}))
+        return explore(str(file), *walks, "--out", str(tmp_path))[1]
+
+    assert judge("votes_once: at restart")["properties"]["votes_once"] == "violated"
+    assert "votes_once" in judge("votes_once: at MsgVote")["not_judged"]
 
 
 def test_a_violation_has_the_fields_of_any_exploration(tmp_path: Path) -> None:

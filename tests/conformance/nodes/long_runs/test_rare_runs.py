@@ -16,8 +16,8 @@ def parse_move(text):
     return Move(label, member, name, *(rest or [None]))
 
 
-def list_hazards(program, members, script, *, has_calm=False, **options):
-    """Take every step of a script, and return the hazard of each failure, or else its key."""
+def play(program, members, script, *, has_calm=False, **options):
+    """Take every step of a script."""
     if reason := program.explain_not_built():
         pytest.skip(reason)
     moves = [*map(parse_move, script.split(","))]
@@ -25,6 +25,12 @@ def list_hazards(program, members, script, *, has_calm=False, **options):
         supported = {name: value for name, value in {**FIXED, **options}.items() if name in library.options}
         run = repeat_run(library, Case(Features(0, members, supported, 3, ()), moves, has_calm))
     assert run.script == moves
+    return run
+
+
+def list_hazards(program, *arguments, **options):
+    """Return the hazard of each failure, or else its key."""
+    run = play(program, *arguments, **options)
     return [getattr(find_hazard(program.name, failure), "id", key) for key, (failure, _) in run.failures.items()]
 
 
@@ -48,11 +54,13 @@ def test_a_sole_voter_of_tikv_panics_during_a_write():
 
 def test_a_sole_voter_may_lose_entries_that_it_has_never_sent():
     script = "1 1 campaign, 2 1 propose, 3 1 restart, 4 1 campaign, 5 1 change_membership v2"
-    assert list_hazards(TIKV, 2, script, slow_writes=2, spares=1) == []
+    run = play(TIKV, 2, script, slow_writes=2, spares=1)
+    lost, replacement = (run.cluster.history[at].after.state.log[-1] for at in (1, 4))
+    assert (run.failures, lost[:2] == replacement[:2], lost.data == replacement.data) == ({}, True, False)
 
 
 def test_a_request_for_a_snapshot_counts_although_it_waits_for_a_write():
     script = """1 1 campaign, 2 1 write, 3 2 MsgRequestVote 0 2, 4 2 write, 5 1 MsgRequestVoteResponse 0 4, 6 2 MsgAppend 0 5,
-        7 2 request_snapshot"""
-    hazards = list_hazards(TIKV, 2, script, has_calm=True, request_snapshots=True, slow_writes=2)
+        7 1 election_timeout, 8 2 request_snapshot"""
+    hazards = list_hazards(TIKV, 3, script, has_calm=True, check_quorum=True, request_snapshots=True, slow_writes=3, learners=1)
     assert hazards == ["requested_snapshot_blocks_commits"]
