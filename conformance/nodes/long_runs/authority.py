@@ -77,6 +77,8 @@ class Authority:
         """The target that the application has named for a leader's latest transfer; 0 if it has named none."""
         self._was_voter: dict[tuple[int, object], bool] = {}
         """Whether a target was a voter for the member at which it was last named. A follower names only itself."""
+        self._late: set[int] = set()
+        """The steps that have finished a write. Their requests may stem from a time at which the log was shorter."""
         self._shortened: set[int] = set()
         """The members whose last entry is that of a snapshot, which has replaced a log that was no shorter."""
         self._known: dict[int, int] = {}
@@ -90,6 +92,8 @@ class Authority:
             target = step.event.argument
             self._targets[step.member] = target
             self._was_voter[step.member, target] = target in step.before.membership.electorate
+        elif step.name in (WRITE, WRITTEN):
+            self._late.add(step.label)
         if step.after is not step.before:
             self._check_change(step)
         for message in step.sends:
@@ -109,7 +113,7 @@ class Authority:
             self._check_response(step, packet)
 
     def _check_response(self, step: Step, request: Packet) -> None:
-        if step.before.offers(WRITE, WRITTEN, ANSWER) or request.view.state.role is Role.FOLLOWER:
+        if step.before.offers(WRITE, WRITTEN, ANSWER) or request.origin in self._late:
             return  # With pending writes, a message may stem from an earlier step.
         if step.has_sent(*REFUSALS):
             self._check_refusal(step, request)

@@ -192,3 +192,4 @@ class Calm:
         informed = [number for number in membership.electorate if not is_behind(views[number], views[leader])]
         if membership.is_quorum(informed):
             self.running = membership.everyone | {leader} | self.cut_off
+            self.cluster.flight = [packet for packet in self.cluster.flight if packet.sender in self.running]

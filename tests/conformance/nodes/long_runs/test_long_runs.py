@@ -19,6 +19,7 @@ from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failed, 
 from kubeproof.conformance.nodes.long_runs.reference import ReferenceMember, create_reference
 from kubeproof.conformance.nodes.long_runs.run import Case, Run, draw_run, repeat_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker, cut_case
+from kubeproof.conformance.nodes.long_runs.steps import Packet, Step
 from kubeproof.conformance.nodes.long_runs.storm import Move
 from kubeproof.conformance.nodes.long_runs.story import describe_step
 from kubeproof.conformance.nodes.long_runs.trials import _protect_leader
@@ -326,3 +327,45 @@ def test_only_the_failures_after_an_origin_have_its_cause():
     record.origin = Origin("a change is undone", "")
     record.note(Failure("pre_vote_quorum", "too few voters", ""), 2)
     assert [*record.failures] == ["pre_vote_quorum: too few voters", "pre_vote_quorum: a change is undone"]
+
+
+@pytest.mark.parametrize(("pre_vote", "hazard"), [(False, "candidate_never_learns_term"), (True, None)])
+def test_a_voter_that_has_missed_a_new_one_outruns_its_term(pre_vote, hazard):
+    options = {"spares": 1, "pre_vote": pre_vote, "check_quorum": True, "step_down_on_removal": True}
+    calm = Calm(cluster := Cluster(create_reference(), Features(0, 4, options, 1, ())))
+    calm.cut_off = frozenset([3])
+    calm.converge()
+    calm.wait(60 * calm.timeout)
+    leader = calm.leader
+    for change in "v4", f"r{3 - leader}", f"l{leader}":
+        calm.take(leader, Event("change_membership", change))
+        calm.wait(calm.timeout)
+    calm.cut_off = frozenset()
+    try:
+        calm.converge()
+    except Failed as failed:
+        assert find_hazard(ETCD.name, failed.failure).id == hazard  # noqa: PT017
+    else:
+        assert (hazard, cluster.views[calm.leader].membership.voters) == (None, {3, 4})
+
+
+def test_a_member_that_is_shut_down_leaves_no_message_in_flight():
+    calm = Calm(cluster := Cluster(create_reference(), Features(0, 4, {"spares": 1}, 1, ())))
+    calm.converge()
+    calm.running |= {4}
+    cluster.flight = [Packet(4, Message(calm.leader, "MsgVote"), 0, cluster.views[4])]
+    calm._retire()
+    assert (calm.running, cluster.flight) == ({1, 2, 3}, [])
+
+
+def test_a_request_that_has_waited_for_a_write_says_nothing_about_the_present_log():
+    def refuse_after(name):
+        cluster = Cluster(create_reference(), Features(0, 2, {}, 1, ()))
+        voter, candidate = cluster.views[1], cluster.views[2]
+        request = Message(1, "MsgVote", term=1, purpose="vote_request")
+        refusal = Message(2, "MsgVoteResp", term=1, purpose="vote_refused")
+        cluster.authority.check(Step(1, 2, Event(name), None, candidate, candidate, [request]))
+        cluster.authority.check(Step(2, 1, None, Packet(2, request, 1, candidate), voter, voter, [refusal]))
+        return [*cluster.record.failures]
+
+    assert (refuse_after("campaign"), refuse_after("written")) == (["refusal_has_reason"], [])
