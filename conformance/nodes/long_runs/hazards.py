@@ -25,12 +25,15 @@ _LOST_LEADER = "raft-lost-leader.md"
 _NON_VOTERS = "hashicorp-raft-non-voters.md"
 _STALE_ENTRIES = "hashicorp-raft-stale-entries.md"
 _FORMER_VOTER = Hazard("former_voter_blocks_election", _LOST_LEADER, (stalls.BEST_LOG_WITHOUT_VOTE,))
-_IGNORED_CANDIDATE = Hazard("candidate_never_learns_term", "raft-ignored-candidate.md", (stalls.name_refusal(Refusal.OUTRUN),))
+_IGNORED_TERMS = (
+    Hazard("candidate_never_learns_term", "raft-ignored-terms.md", (stalls.name_refusal(Refusal.OUTRUN),)),
+    Hazard("leader_never_learns_term", "raft-ignored-terms.md", (stalls.LEADER_IGNORED,)),
+)
 
 HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
     ETCD.name: (
         _FORMER_VOTER,
-        _IGNORED_CANDIDATE,
+        *_IGNORED_TERMS,
         Hazard("vote_requested_before_write", "etcd-raft-vote-request-before-write.md", (safety.CAMPAIGN_FORGOTTEN,)),
         Hazard("sole_voter_reads_early", "etcd-raft.md", (reads.SOLE_VOTER,)),
     ),
@@ -39,6 +42,7 @@ HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
         Hazard("no_voter_left", _LOST_LEADER, (stalls.NO_VOTER_LEFT,)),
         Hazard("unknown_candidate_refused", _LOST_LEADER, (stalls.name_refusal(Refusal.STRANGER),)),
         Hazard("promoted_candidate_refused", _LOST_LEADER, (stalls.name_refusal(Refusal.NON_VOTER),)),
+        Hazard("candidate_keeps_leader", "hashicorp-raft-candidate-keeps-leader.md", (stalls.CANDIDATE_HAS_LEADER,)),
         Hazard("non_voters_confirm_reads", _NON_VOTERS, (reads.NON_VOTERS_COUNT,)),
         Hazard("read_awaits_removed_member", _NON_VOTERS, (stalls.READ_AWAITS_REMOVED,)),
         Hazard("transfer_to_non_voter", _NON_VOTERS, (authority.NAMED_TARGET, authority.HANDED_OVER)),
@@ -49,9 +53,10 @@ HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
         Hazard("old_snapshot_installed", "hashicorp-raft-recorded.md", (safety.SNAPSHOT_OF_KNOWN_ENTRY, safety.CHANGE_UNDONE)),
     ),
     TIKV.name: (
-        _IGNORED_CANDIDATE,
+        *_IGNORED_TERMS,
         Hazard("sole_voter_leads_before_write", "tikv-raft-sole-voter.md", (safety.CAMPAIGN_FORGOTTEN,)),
         Hazard("sole_voter_panics_during_write", "tikv-raft-sole-voter.md", (cluster.CAMPAIGN_WHILE_WRITING,)),
+        Hazard("older_snapshot_serves_request", "tikv-raft-older-snapshot.md", (safety.OLDER_THAN_REQUESTED,)),
         Hazard("requested_snapshot_blocks_commits", "tikv-raft-requested-snapshot.md", (stalls.UNCOMMITTED_REQUESTED,)),
     ),
 }

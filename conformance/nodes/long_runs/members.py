@@ -15,6 +15,8 @@ LONG_RUN = "long_run"
 READ = "read"
 TICK = "tick"
 """`read` and `tick` are never offered: a node that declares them takes them at any time."""
+REQUEST_SNAPSHOT = "request_snapshot"
+"""The event by which a follower of tikv's raft asks for a snapshot with its whole log."""
 
 SERVED = "served"
 """The type of the message by which a member responds to a read."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from kubeproof.conformance.nodes.long_runs.members import SNAPSHOT, VOTE_REQUEST, View, is_change
+from kubeproof.conformance.nodes.long_runs.members import REQUEST_SNAPSHOT, SNAPSHOT, VOTE_REQUEST, View, is_change
 from kubeproof.conformance.nodes.long_runs.properties import Failed, Origin, Record
 from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.member import find_violated_properties
@@ -23,6 +23,7 @@ SUPERSEDED_ENTRY = "an entry that a snapshot has superseded is sent again"
 CONFLICT_KEPT = "a member installs a snapshot, and keeps entries that conflict with it"
 CHANGE_UNDONE = "a delayed snapshot undoes a later change of membership"
 SNAPSHOT_OF_KNOWN_ENTRY = "a member installs a snapshot although it has later entries"
+OLDER_THAN_REQUESTED = "a member that has requested a snapshot installs an older one, and loses entries"
 
 
 class Safety:
@@ -44,10 +45,14 @@ class Safety:
         """The terms in which each member has sent messages as a candidate or a leader."""
         self._erased: dict[int, int] = {}
         """The member that has forgotten such a term in a crash, by term."""
+        self._requested: dict[int, int] = {}
+        """The index that the snapshot must have for which a member waits."""
 
     def check(self, step: Step) -> None:
         """Raise Failed if a step is not safe."""
         after = step.after.state
+        if step.event and step.event.name == REQUEST_SNAPSHOT and not step.is_refused:
+            self._requested[step.member] = step.before.last[1]
         if step.after is not step.before:
             self._check_change(step, step.before.state, after)
         for message in step.sends:
@@ -76,15 +81,13 @@ class Safety:
         restarts = step.name == RESTART
         has_new_log = after.log != before.log
         is_elected = after.role is Role.LEADER and (before.role is not Role.LEADER or before.term != after.term)
-        if restarts and step.before.offers(WRITE, WRITTEN):
-            self._erased |= {term: step.member for term in self._announced[step.member] if term > after.term}
-            self._forget_unnoticed_terms(step.member, after.term)
+        if restarts:
+            self._note_restart(step)
         if is_elected and after.term in self._erased:
             crash = f"member {self._erased[after.term]} has crashed before it stored term {after.term}, in which it campaigned"
             self._record.origin = Origin(CAMPAIGN_FORGOTTEN, f"{crash}, and then member {step.member} was elected in that term")
-        if step.name == SNAPSHOT and _undoes_change(step):
-            sentence = f"member {step.member} has taken the membership of a snapshot, although it keeps a later change"
-            self._record.origin = Origin(CHANGE_UNDONE, sentence)
+        if step.name == SNAPSHOT:
+            self._note_snapshot(step)
         if step.after.applied < step.before.applied and not restarts:
             cause = SNAPSHOT_OF_KNOWN_ENTRY if step.name == SNAPSHOT else step.name_cause()
             message = (
@@ -101,6 +104,24 @@ class Safety:
             self._check_leader(step.member, after)
         if step.after.digest:
             self._check_digest(step.member, step.after)
+
+    def _note_restart(self, step: Step) -> None:
+        self._requested.pop(step.member, None)
+        if step.before.offers(WRITE, WRITTEN):
+            stored_term = step.after.state.term
+            self._erased |= {term: step.member for term in self._announced[step.member] if term > stored_term}
+            self._forget_unnoticed_terms(step.member, stored_term)
+
+    def _note_snapshot(self, step: Step) -> None:
+        if _undoes_change(step):
+            sentence = f"member {step.member} has taken the membership of a snapshot, although it keeps a later change"
+            self._record.origin = Origin(CHANGE_UNDONE, sentence)
+        if step.after.state.log == step.before.state.log:
+            return
+        requested = self._requested.pop(step.member, 0)
+        if step.after.last[1] < requested and _has_entry(step.before.state, step.after.state.log[0]):
+            sentence = f"member {step.member} has requested a snapshot of entry {requested}, and installed an older one"
+            self._record.origin = Origin(OLDER_THAN_REQUESTED, sentence)
 
     def _forget_unnoticed_terms(self, number: int, stored_term: int) -> None:
         """A sole voter may lose a term in which it has sent nothing. That never had an effect, so it may be used again."""

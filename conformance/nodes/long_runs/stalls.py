@@ -10,20 +10,29 @@ from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.nodes.long_runs.authority import Refusal, explain_refusal
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
-from kubeproof.conformance.nodes.long_runs.members import GRANTS, PRE_VOTE_REQUEST, READ, REQUESTS, SNAPSHOT, View
+from kubeproof.conformance.nodes.long_runs.members import (
+    GRANTS,
+    PRE_VOTE_REQUEST,
+    READ,
+    REQUEST_SNAPSHOT,
+    REQUESTS,
+    SNAPSHOT,
+    View,
+)
 from kubeproof.conformance.nodes.long_runs.properties import Failed
 from kubeproof.conformance.nodes.long_runs.steps import Step, name_members
 from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Role
+from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 
 BEST_LOG_WITHOUT_VOTE = "a former voter has the most up-to-date log, and refuses its vote"
 NO_VOTER_LEFT = "a former voter has the most up-to-date log, and no member knows that it is a voter"
-HIGHER_TERM_WITHOUT_VOTE = "a non-voter has a higher term than the leader"
+LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks for its vote"
+CANDIDATE_HAS_LEADER = "a candidate has taken the sender of a snapshot for its leader, and refuses its vote ever since"
 SNAPSHOT_REPEATED = "a member gets the snapshot that it has again and again"
 COMPACTED_REJECTED = "a member rejects the entries that it has compacted"
 READ_AWAITS_REMOVED = "a read waits for a member that was removed"
 UNCOMMITTED_REQUESTED = "a voter that the quorum needs has requested a snapshot of an uncommitted entry"
-REQUEST_SNAPSHOT = "request_snapshot"
 ELECTIONS_MAX = 3
 
 Refusals = Mapping[int, Mapping[int, Refusal]]
@@ -47,7 +56,7 @@ def explain_stall(
     if len(elected) > ELECTIONS_MAX and elected[-1].label >= steps[len(steps) // 2].label:
         return _explain_churn(steps, len(elected))
     if not leader:
-        return _explain_no_leader(views, steps, cluster.dismissed)
+        return _explain_no_leader(cluster, views, steps)
     view = views[leader]
     if not any(entry.data in proposed and entry.term == view.state.term for entry in view.state.log):
         cause = "the leader drops proposals" if view.membership.has_vote(leader) else "the leader is no voter"
@@ -61,7 +70,7 @@ def explain_stall(
     for number in sorted(view.membership.everyone & running):
         gets_snapshots = any(step.member == number and step.name == SNAPSHOT for step in recent)
         if views[number].last != view.last or views[number].state.term != view.state.term or gets_snapshots:
-            return _explain_lag(leader, number, views, recent)
+            return _explain_lag(cluster, leader, number, recent)
     if view.state.commit_index < view.last[1]:
         message = f"member {leader} does not commit entry {view.last[1]}, which all members have"
         return Failed("commands_are_committed", "all members have the entry", message)
@@ -135,11 +144,20 @@ def _explain_churn(steps: Sequence[Step], elections: int) -> Failed:
     return Failed("leader_stays", f"{kind} deposes each leader", message, why, _describe(sender, last.packet.view))
 
 
-def _explain_lag(leader: int, number: int, views: Mapping[int, View], recent: Sequence[Step]) -> Failed:
+def _explain_higher_term(options: Mapping[str, Option], leader: int, number: int, view: View) -> str:
+    """With CheckQuorum or PreVote, a member responds to an outdated leader. Otherwise only its own campaign deposes that."""
+    responds = options.get("check_quorum", True) or (options.get("pre_vote") and not options.get("pre_vote_rollout"))
+    if not responds and not (view.membership.has_vote(number) and view.membership.has_vote(leader)):
+        return LEADER_IGNORED
+    return f"{'a voter' if view.membership.has_vote(number) else 'a non-voter'} has a higher term than the leader"
+
+
+def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[Step]) -> Failed:
+    views = cluster.views
     view = views[number]
     received = [step for step in recent if step.member == number and step.packet and step.packet.sender == leader]
     if view.state.term > views[leader].state.term:
-        cause = "a voter has a higher term than the leader" if view.membership.has_vote(number) else HIGHER_TERM_WITHOUT_VOTE
+        cause = _explain_higher_term(cluster.features.options, leader, number, view)
     elif not received:
         cause = "the leader sends nothing"
     elif not any(step.name == SNAPSHOT for step in received):
@@ -177,7 +195,16 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
     return refusals
 
 
-def _explain_no_leader(views: Mapping[int, View], steps: Sequence[Step], dismissed: Collection[int]) -> Failed:
+def _has_leader_from_snapshot(history: Sequence[Step], number: int) -> bool:
+    """Return whether a member has learnt its present leader from a snapshot, and has stayed a candidate."""
+    changes = (
+        step for step in reversed(history) if step.member == number and step.before.state.leader != step.after.state.leader
+    )
+    last = next(changes, None)
+    return last is not None and last.name == SNAPSHOT and last.after.state.role in (Role.PRE_CANDIDATE, Role.CANDIDATE)
+
+
+def _explain_no_leader(cluster: Cluster, views: Mapping[int, View], steps: Sequence[Step]) -> Failed:
     refusals = _collect_refusals(steps)
     message = "no leader is ever elected"
     states = [_describe(number, view) for number, view in views.items()]
@@ -192,7 +219,11 @@ def _explain_no_leader(views: Mapping[int, View], steps: Sequence[Step], dismiss
             if reason is None:
                 why = f"{name_members(willing)} would vote for member {candidate}, which does not become leader"
                 return Failed("leader_is_elected", "a quorum of votes does not elect", message, why, *states)
-            return Failed("leader_is_elected", name_refusal(reason), message, *_list_refusals(refusals, [candidate]), *states)
+            cause = name_refusal(reason)
+            refusers = [number for number, refusal in refusals[candidate].items() if refusal is Refusal.HAS_LEADER]
+            if reason is Refusal.HAS_LEADER and all(_has_leader_from_snapshot(cluster.history, number) for number in refusers):
+                cause = CANDIDATE_HAS_LEADER
+            return Failed("leader_is_elected", cause, message, *_list_refusals(refusals, [candidate]), *states)
     why_not = _list_refusals(refusals, candidates)
     best = max(view.last for view in views.values())
     idle = [number for number, view in views.items() if view.membership.has_vote(number) and number not in refusals]
@@ -200,7 +231,7 @@ def _explain_no_leader(views: Mapping[int, View], steps: Sequence[Step], dismiss
         return Failed("leader_is_elected", "a voter never campaigns", message, f"{name_members(idle)} never campaigns", *states)
     if candidates and views[candidates[0]].last == best:
         cause = "the voters of the best candidate are gone"
-    elif any(view.last == best and view.membership.voters and number in dismissed for number, view in views.items()):
+    elif any(view.last == best and view.membership.voters and number in cluster.dismissed for number, view in views.items()):
         cause = BEST_LOG_WITHOUT_VOTE if candidates else NO_VOTER_LEFT
     else:
         cause = "the member with the most up-to-date log has no vote, although it was never dismissed"

@@ -329,22 +329,29 @@ def test_only_the_failures_after_an_origin_have_its_cause():
     assert [*record.failures] == ["pre_vote_quorum: too few voters", "pre_vote_quorum: a change is undone"]
 
 
-@pytest.mark.parametrize(("pre_vote", "hazard"), [(False, "candidate_never_learns_term"), (True, None)])
-def test_a_voter_that_has_missed_a_new_one_outruns_its_term(pre_vote, hazard):
-    options = {"spares": 1, "pre_vote": pre_vote, "check_quorum": True, "step_down_on_removal": True}
+@pytest.mark.parametrize(
+    ("switch", "hazard"),
+    [("check_quorum", "candidate_never_learns_term"), ("as_v2", "leader_never_learns_term"), ("pre_vote", None)],
+)
+def test_a_voter_that_has_missed_a_new_one_outruns_its_term(switch, hazard):
+    options = {"spares": 1, "step_down_on_removal": True, "check_quorum": False, switch: True}
     calm = Calm(cluster := Cluster(create_reference(), Features(0, 4, options, 1, ())))
     calm.cut_off = frozenset([3])
     calm.converge()
     calm.wait(60 * calm.timeout)
     leader = calm.leader
-    for change in "v4", f"r{3 - leader}", f"l{leader}":
+    for change in "v4", f"r{3 - leader}":
         calm.take(leader, Event("change_membership", change))
         calm.wait(calm.timeout)
+    calm.take(leader, Event("transfer_leader", 4))
+    calm.wait(calm.timeout)
+    calm.take(4, Event("change_membership", f"l{leader}"))
+    calm.wait(3 * calm.timeout)
     calm.cut_off = frozenset()
     try:
         calm.converge()
     except Failed as failed:
-        assert find_hazard(ETCD.name, failed.failure).id == hazard  # noqa: PT017
+        assert find_hazard(ETCD.name, failed.failure).id == hazard
     else:
         assert (hazard, cluster.views[calm.leader].membership.voters) == (None, {3, 4})
 

@@ -7,7 +7,7 @@ from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import Case, repeat_run
 from kubeproof.conformance.nodes.long_runs.storm import Move
-from kubeproof.conformance.nodes.programs import TIKV
+from kubeproof.conformance.nodes.programs import HASHICORP, TIKV
 
 
 def parse_move(text):
@@ -64,3 +64,29 @@ def test_a_request_for_a_snapshot_counts_although_it_waits_for_a_write():
         7 1 election_timeout, 8 2 request_snapshot"""
     hazards = list_hazards(TIKV, 3, script, has_calm=True, check_quorum=True, request_snapshots=True, slow_writes=3, learners=1)
     assert hazards == ["requested_snapshot_blocks_commits"]
+
+
+def test_an_older_snapshot_serves_the_request_of_a_member_of_tikv():
+    script = """1 1 campaign, 2 3 MsgRequestPreVote 0 1, 3 1 MsgRequestPreVoteResponse 0 2, 4 3 MsgRequestVote 0 3,
+        5 1 MsgRequestVoteResponse 0 4, 6 1 heartbeat, 7 3 MsgHeartbeat 0 6, 8 4 MsgHeartbeat 0 6,
+        9 1 MsgHeartbeatResponse 0 7, 10 1 change_membership r4, 11 1 MsgHeartbeatResponse 0 8, 12 3 MsgAppend 0 9,
+        13 4 MsgAppend 0 11, 14 1 MsgAppendResponse 0 12, 15 4 read, 16 1 MsgReadIndex 0 15, 17 4 MsgHeartbeat 0 16,
+        18 1 compact, 19 1 MsgHeartbeatResponse 0 17, 20 4 request_snapshot, 21 4 MsgSnapshot 0 19"""
+    options = {"learners": 1, "pre_vote": True, "request_snapshots": True}
+    assert list_hazards(TIKV, 4, script, **options) == ["older_snapshot_serves_request"]
+    assert list_hazards(TIKV, 4, script.replace("20 4 request_snapshot,", ""), **options) == []
+
+
+def test_a_candidate_of_hashicorp_keeps_the_leader_that_has_sent_a_snapshot():
+    script = """1 1 campaign, 2 2 RequestPreVote 0 1, 3 1 RequestPreVoteResponse 0 2, 4 2 RequestVote 0 3,
+        5 1 RequestVoteResponse 0 4, 6 3 AppendEntries 0 5, 7 1 AppendEntriesResponse 0 6, 8 3 AppendEntries 0 7,
+        9 1 fail_request 3, 10 1 change_membership v3, 11 1 AppendEntriesResponse 0 8, 12 1 fail_request 2,
+        13 1 fail_request 2, 14 2 AppendEntries 0 12, 15 1 AppendEntriesResponse 0 14, 16 1 propose, 17 2 AppendEntries 0 16,
+        18 3 AppendEntries 0 16, 19 1 AppendEntriesResponse 0 17, 20 1 fail_request 3, 21 1 AppendEntriesResponse 0 18,
+        22 1 compact, 23 3 AppendEntries 0 20, 24 1 AppendEntriesResponse 0 23, 25 3 AppendEntries 0 24,
+        26 1 AppendEntriesResponse 0 25, 27 3 AppendEntries 0 26, 28 1 AppendEntriesResponse 0 27, 29 1 compact,
+        30 1 fail_request 2, 31 3 compact, 32 1 change_membership r1, 33 3 AppendEntries 0 32, 34 3 campaign,
+        35 1 fail_request 3, 36 1 fail_request 2, 37 3 campaign, 38 3 campaign, 39 2 campaign, 40 3 campaign, 41 3 campaign,
+        42 2 campaign, 43 1 heartbeat, 44 3 campaign, 45 1 heartbeat, 46 1 heartbeat, 47 2 InstallSnapshot 0 46"""
+    options = {"learners": 1, "max_append_entries": 1, "monotonic_log": True, "pipeline": True, "trailing_logs": 2}
+    assert list_hazards(HASHICORP, 3, script, has_calm=True, pre_vote=True, **options) == ["candidate_keeps_leader"]

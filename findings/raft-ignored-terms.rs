@@ -1,4 +1,4 @@
-// Shows the bug of raft-ignored-candidate.md in tikv's raft 0.7.0, with real timers. As src/main.rs of a new package:
+// Shows the bugs of raft-ignored-terms.md in tikv's raft 0.7.0, with real timers. As src/main.rs of a new package:
 //
 //     cargo add slog protobuf@2 && cargo add raft@=0.7.0 --no-default-features --features protobuf-codec && cargo run
 
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use protobuf::Message as _;
 use raft::eraftpb::{ConfChange, ConfChangeType, Entry, EntryType, Message};
 use raft::storage::MemStorage;
-use raft::{Config, RawNode, StateRole};
+use raft::{Config, RawNode};
 
 const TICK: Duration = Duration::from_millis(20);
 
@@ -34,8 +34,8 @@ fn advance(node: &mut RawNode<MemStorage>) -> Vec<Message> {
     messages
 }
 
-/// Lets time pass. Only the `connected` members reach each other. Returns whether one of them is leader then.
-fn run(cluster: &mut Cluster, seconds: u64, connected: &[u64]) -> bool {
+/// Lets time pass. Only the `connected` members reach each other.
+fn run(cluster: &mut Cluster, seconds: u64, connected: &[u64]) {
     let started = Instant::now();
     while started.elapsed().as_secs() < seconds {
         std::thread::sleep(TICK);
@@ -44,7 +44,6 @@ fn run(cluster: &mut Cluster, seconds: u64, connected: &[u64]) -> bool {
             let _ = cluster.get_mut(&message.to).unwrap().step(message);
         }
     }
-    connected.iter().any(|id| cluster[id].raft.state == StateRole::Leader)
 }
 
 fn change(cluster: &mut Cluster, change_type: ConfChangeType, node_id: u64) {
@@ -52,10 +51,10 @@ fn change(cluster: &mut Cluster, change_type: ConfChangeType, node_id: u64) {
     cluster.get_mut(&1).unwrap().propose_conf_change(vec![], change).unwrap();
 }
 
-fn elects(pre_vote: bool) -> bool {
+fn commits(pre_vote: bool, leader: u64) -> bool {
     let logger = slog::Logger::root(slog::Discard, slog::o!());
     let mut cluster = Cluster::from([1, 2, 3, 4].map(|id| {
-        let config = Config { pre_vote, check_quorum: true, election_tick: 10, heartbeat_tick: 1, ..Config::new(id) };
+        let config = Config { pre_vote, election_tick: 10, heartbeat_tick: 1, ..Config::new(id) };
         (id, RawNode::new(&config, MemStorage::new_with_conf_state((vec![1, 2, 3], vec![])), &logger).unwrap())
     }));
     cluster.get_mut(&1).unwrap().campaign().unwrap();
@@ -63,16 +62,23 @@ fn elects(pre_vote: bool) -> bool {
     change(&mut cluster, ConfChangeType::AddNode, 4);
     run(&mut cluster, 1, &[1, 2, 4]);
     change(&mut cluster, ConfChangeType::RemoveNode, 2);
-    run(&mut cluster, 10, &[1, 2, 4]);
+    run(&mut cluster, 1, &[1, 2, 4]);
+    cluster.get_mut(&1).unwrap().transfer_leader(leader);
+    run(&mut cluster, 10, &[1, 4]);
     cluster.retain(|id, _| *id > 2);
-    let is_elected = run(&mut cluster, 30, &[3, 4]);
+    run(&mut cluster, 30, &[3, 4]);
+    let before = cluster[&4].raft.raft_log.committed;
+    let _ = cluster.get_mut(&4).unwrap().propose(vec![], b"x".to_vec());
+    run(&mut cluster, 1, &[3, 4]);
     for (id, node) in &cluster {
-        println!("  member {id} is in term {}, and has the voters {:?}", node.raft.term, node.raft.prs().conf().to_conf_state().voters);
+        println!("  member {id} is a {:?} in term {}", node.raft.state, node.raft.term);
     }
-    is_elected
+    cluster[&4].raft.raft_log.committed > before
 }
 
 fn main() {
-    println!("control, with PreVote: a leader is elected: {}", elects(true));
-    println!("without PreVote: a leader is elected: {}", elects(false));
+    for leader in [1, 4] {
+        println!("member {leader} led last, control with PreVote: a command is committed: {}", commits(true, leader));
+        println!("member {leader} led last, without PreVote: a command is committed: {}", commits(false, leader));
+    }
 }

@@ -1,4 +1,4 @@
-// Shows the bug of raft-ignored-candidate.md in go.etcd.io/raft v3.7.0, with real timers. In a folder of its own:
+// Shows the bugs of raft-ignored-terms.md in go.etcd.io/raft v3.7.0, with real timers. In a folder of its own:
 //
 //	go mod init ignored && go get go.etcd.io/raft/v3@v3.7.0 && go run -mod=mod .
 package main
@@ -28,13 +28,13 @@ func (c cluster) start(id uint64, preVote bool) {
 	storage := raft.NewMemoryStorage()
 	node, _ := raft.NewRawNode(&raft.Config{
 		ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256,
-		PreVote: preVote, CheckQuorum: true, Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
+		PreVote: preVote, Logger: &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)},
 	})
 	c[id] = member{node, storage}
 }
 
-// run lets time pass. Only the `connected` members reach each other. It returns whether one of them is leader then.
-func (c cluster) run(duration time.Duration, connected ...uint64) bool {
+// run lets time pass. Only the `connected` members reach each other.
+func (c cluster) run(duration time.Duration, connected ...uint64) {
 	for end := time.Now().Add(duration); time.Now().Before(end); time.Sleep(tick) {
 		for id, m := range c {
 			m.Tick()
@@ -54,10 +54,9 @@ func (c cluster) run(duration time.Duration, connected ...uint64) bool {
 			}
 		}
 	}
-	return slices.ContainsFunc(connected, func(id uint64) bool { return c[id].Status().RaftState == raft.StateLeader })
 }
 
-func elects(preVote bool) bool {
+func commits(preVote bool, leader uint64) bool {
 	c := cluster{}
 	for id := uint64(1); id <= 3; id++ {
 		c.start(id, preVote)
@@ -70,17 +69,24 @@ func elects(preVote bool) bool {
 	c[1].ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(uint64(4))})
 	c.run(time.Second, 1, 2, 4)
 	c[1].ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(uint64(2))})
-	c.run(absence, 1, 2, 4)
+	c.run(time.Second, 1, 2, 4)
+	c[1].TransferLeader(leader)
+	c.run(absence, 1, 4)
 	delete(c, 1)
 	delete(c, 2)
-	isElected := c.run(patience, 3, 4)
+	c.run(patience, 3, 4)
+	before := c[4].Status().GetCommit()
+	c[4].Propose([]byte("x"))
+	c.run(time.Second, 3, 4)
 	for id, m := range c {
-		fmt.Printf("  member %d is in term %d, and has the voters %v\n", id, m.Status().GetTerm(), m.Status().Config.Voters)
+		fmt.Printf("  member %d is a %v in term %d\n", id, m.Status().RaftState, m.Status().GetTerm())
 	}
-	return isElected
+	return c[4].Status().GetCommit() > before
 }
 
 func main() {
-	fmt.Println("control, with PreVote: a leader is elected:", elects(true))
-	fmt.Println("without PreVote: a leader is elected:", elects(false))
+	for _, leader := range []uint64{1, 4} {
+		fmt.Printf("member %d led last, control with PreVote: a command is committed: %t\n", leader, commits(true, leader))
+		fmt.Printf("member %d led last, without PreVote: a command is committed: %t\n", leader, commits(false, leader))
+	}
 }
