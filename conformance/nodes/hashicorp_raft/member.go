@@ -94,6 +94,7 @@ func (m *member) start() {
 	m.transport = &transport{
 		id: m.id, received: make(chan raft.RPC), stopped: make(chan struct{}), prepares: make(chan struct{}),
 		lastLogIndex:    func() uint64 { return m.private("raftState", "lastLogIndex").Uint() },
+		replicatesTo:    func(id int) bool { _, follows := m.followers()[id]; return follows },
 		sendsHeartbeats: m.LongRun, pipelines: m.Pipeline, clock: &m.clock,
 	}
 	var err error

@@ -61,18 +61,27 @@ func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, into *raft.Append
 func (p *pipeline) passResponsesInOrder() {
 	defer close(p.broken)
 	for future := range p.open {
+		// The response may have overtaken an earlier one, and be here already. The sender goes first, or it could find
+		// both a trigger and the end of the pipeline.
+		time.Sleep(yieldToWrites)
+		if !p.transport.replicatesTo(numberOf(p.to)) {
+			// As in forgetObsolete: a sender that went on would choose at random between stopping and sending more.
+			<-p.transport.stopped
+			return
+		}
 		var r response
 		r, future.err = future.pending.await(p.transport.stopped)
 		r.fill(future.response)
 		select {
 		case p.done <- future:
-			time.Sleep(yieldToAll)
 		case <-p.closed:
 			return
 		}
 		if !r.Success {
 			return
 		}
+		// As without a pipeline, the sender goes on after a commit, but before a write or a change of role ends.
+		time.Sleep(yieldToMain)
 	}
 }
 

@@ -22,6 +22,9 @@ const (
 	yieldToMain = time.Microsecond
 	// After this one, the goroutines that replicate have, too.
 	yieldToAll = time.Millisecond
+	// After this one, the main goroutine has also stored the entries that a response has made it append. It is no multiple
+	// of the time of a write, since timers that are due together fire in a random order.
+	yieldToWrites = 10*yieldToAll + yieldToAll/3
 	// A step takes this long.
 	stepTime = 100 * time.Millisecond
 	// A leader waits for up to 10.24 seconds before it repeats a failed request (replication.go).

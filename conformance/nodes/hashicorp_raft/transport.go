@@ -36,6 +36,7 @@ type transport struct {
 	// The library prepares a request or a response. Nobody needs to listen.
 	prepares     chan struct{}
 	lastLogIndex func() uint64
+	replicatesTo func(id int) bool
 
 	lock sync.Mutex
 	sent []*pending

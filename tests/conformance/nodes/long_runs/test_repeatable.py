@@ -17,7 +17,7 @@ REPETITIONS = 20
 """An even race between two outcomes goes unnoticed once in half a million times."""
 
 
-def count_outcomes(*moves):
+def count_outcomes(*moves, **options):
     """Elect member 1 of three, take moves that depose it, and return in how many ways the repetitions have gone.
 
     The label of a move is its position, counted from the start of the election.
@@ -26,8 +26,8 @@ def count_outcomes(*moves):
         pytest.skip(reason)
     script = [Move(label, *move) for label, move in enumerate((*ELECTION, *moves))]
     with open_library(HASHICORP.name) as library:
-        options = {name: value for name, value in FIXED.items() if name in library.options}
-        runs = [repeat_run(library, Case(Features(0, 3, options, 3, ()), script, False)) for _ in range(REPETITIONS)]
+        supported = {name: value for name, value in (FIXED | options).items() if name in library.options}
+        runs = [repeat_run(library, Case(Features(0, 3, supported, 3, ()), script, False)) for _ in range(REPETITIONS)]
     assert all(run.script == script and run.cluster.views[1].state.role is Role.FOLLOWER for run in runs)
     return len({tuple(map(describe, run.cluster.history)) for run in runs})
 
@@ -48,3 +48,12 @@ def test_reads_that_a_follower_refuses_to_confirm_always_fail_alike():
     barrier = (2, "AppendEntries", 0, 5), (1, "AppendEntriesResponse", 0, 6)
     refusal = (2, "campaign", None), (2, "AppendEntries", 0, 7), (1, "AppendEntriesResponse", 0, 12)
     assert count_outcomes(*probe, *barrier, READ, READ, READ, *refusal) == 1
+
+
+def test_a_rejection_that_overtakes_a_response_always_ends_a_pipeline_alike():
+    # Two requests fill the pipeline, and the second proposal waits. Member 2 gets them in the wrong order.
+    probe = (2, "AppendEntries", 0, 2), (1, "AppendEntriesResponse", 0, 3)
+    requests = (2, "AppendEntries", 0, 5), (2, "AppendEntries", 0, 4)
+    responses = (1, "AppendEntriesResponse", 0, 7), (1, "AppendEntriesResponse", 0, 8)
+    silence = TICK, (1, "election_timeout", None)
+    assert count_outcomes(*probe, PROPOSE, PROPOSE, *requests, *responses, *silence, pipeline=True) == 1
