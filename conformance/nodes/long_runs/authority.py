@@ -38,7 +38,7 @@ class Refusal(StrEnum):
     VOTED = "because it has voted for another member"
     HIGHER_TERM = "because its term is higher"
     HAS_LEADER = "because it still follows a leader"
-    OUTRUN = "because its term stays higher, which it never tells a candidate that it does not know as a voter"
+    OUTRUN = "because its term stays higher, which the candidate never learns"
     NON_VOTER = "because the candidate is a non-voter in its membership"
     STRANGER = "because the candidate is not in its membership"
     LONGER_LOG = "because its log is more up to date"

@@ -177,7 +177,7 @@ def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[St
 def _collect_refusals(steps: Sequence[Step]) -> Refusals:
     """Return for each candidate the members that have not granted its last request."""
     refusals: dict[int, dict[int, Refusal]] = {}
-    had_chance: set[tuple[int, int]] = set()
+    had_chance: set[tuple[int, int]] = set()  # Of a candidate, to get the vote of a member.
     for step in steps:
         if step.has_sent(*REQUESTS):
             refusals.setdefault(step.member, {})
@@ -185,8 +185,9 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
             candidate = step.packet.sender
             if step.name == PRE_VOTE_REQUEST or (step.packet.message.term or 0) > step.before.state.term:
                 had_chance.add((candidate, step.member))
+            had_chance.add((step.member, candidate))  # The request tells the candidate's term.
             reason = explain_refusal(step.before, step.packet)
-            if reason in (Refusal.NON_VOTER, Refusal.STRANGER) and (candidate, step.member) not in had_chance:
+            if reason is not Refusal.LONGER_LOG and (candidate, step.member) not in had_chance:
                 reason = Refusal.OUTRUN
             refusals.setdefault(candidate, {})[step.member] = reason
         for message in step.sends:
