@@ -64,6 +64,7 @@ func (p *pipeline) passResponsesInOrder() {
 		// The response may have overtaken an earlier one, and be here already. The sender goes first, or it could find
 		// both a trigger and the end of the pipeline.
 		time.Sleep(yieldToWrites)
+		// This reads the maps of the library without a lock. After the pause, all its goroutines are blocked.
 		if !p.transport.replicatesTo(numberOf(p.to)) {
 			// As in forgetObsolete: a sender that went on would choose at random between stopping and sending more.
 			<-p.transport.stopped

@@ -79,8 +79,10 @@ class Authority:
         """Whether a target was a voter for the member at which it was last named. A follower names only itself."""
         self._late: set[int] = set()
         """The steps that have finished a write. Their requests may stem from a time at which the log was shorter."""
-        self._shortened: set[int] = set()
-        """The members whose last entry is that of a snapshot, which has replaced a log that was no shorter."""
+        self._shortened: dict[int, int] = {}
+        """The last index of a member's conflicting log, while a snapshot that is no longer stands in its place."""
+        self._sent_shortened: set[int] = set()
+        """The steps in which such a member has sent requests."""
         self._known: dict[int, int] = {}
         """The commit index with which each member has last started a campaign, unless it has restarted since."""
 
@@ -96,6 +98,8 @@ class Authority:
             self._late.add(step.label)
         if step.after is not step.before:
             self._check_change(step)
+        if step.member in self._shortened and step.has_sent(*REQUESTS):
+            self._sent_shortened.add(step.label)
         for message in step.sends:
             if message.purpose == TIMEOUT_NOW:
                 self._check_transfer(step, message.to)
@@ -126,7 +130,7 @@ class Authority:
         if step.before.last <= request.view.last or is_repeated:
             return
         cause = "a pre-vote" if step.name == PRE_VOTE_REQUEST else ""
-        if self._shortened & {step.member, request.sender}:
+        if step.member in self._shortened or request.origin in self._sent_shortened:
             cause = LOG_SHORTENED
         logs = f"its log ends at {step.before.name_last_entry()}, and the candidate's at {request.view.name_last_entry()}"
         self._report(step, "vote_needs_current_log", cause, f"member {step.member} votes for member {request.sender}, but {logs}")
@@ -136,7 +140,7 @@ class Authority:
         if explain_refusal(step.before, request) is not Refusal.NONE:
             return
         cause = ""
-        if self._shortened & {step.member, request.sender}:
+        if step.member in self._shortened or request.origin in self._sent_shortened:
             cause = LOG_SHORTENED
         elif step.before.state.leader == request.sender:
             cause = "the candidate was its leader"
@@ -172,10 +176,13 @@ class Authority:
             self._check_quorum(step, "commit_quorum", holders, f"commits entry {after.commit_index} with the acknowledgements")
 
     def _note_last_entry(self, step: Step) -> None:
-        if step.name != SNAPSHOT:
-            self._shortened.discard(step.member)
-        elif step.after.last[1] <= step.before.last[1]:
-            self._shortened.add(step.member)
+        term, index = step.after.last
+        former = self._shortened.pop(step.member, 0)
+        if step.name == SNAPSHOT and not step.before.has_entry(index, term):
+            former = max(former, step.before.last[1])
+        # A restart reads the stored log again, which can still have a conflicting entry at the index of the snapshot.
+        if (step.name == SNAPSHOT and former >= index) or (step.name == RESTART and 0 < former == index):
+            self._shortened[step.member] = former
 
     def _check_campaign(self, step: Step) -> None:
         number = step.member

@@ -86,6 +86,11 @@ class View(Struct, frozen=True, gc=False):
         entry = self.state.log[-1]
         return entry.term, entry.index
 
+    def has_entry(self, index: int, term: int) -> bool:
+        log = self.state.log
+        position = index - log[0].index
+        return 0 <= position < len(log) and log[position].term == term
+
     def name_last_entry(self) -> str:
         term, index = self.last
         return f"entry {index} of term {term}"

@@ -70,7 +70,7 @@ class Reads:
             self._term = max(self._term, view.state.term)
             if view.state.term < self._term:
                 self._deposed = step.label
-            if len(view.membership.voters) == 1 and not _has_committed_in_term(view):
+            if len(view.membership.voters) == 1 and not view.has_entry(view.state.commit_index, view.state.term):
                 self._unsettled = step.label
 
     def check(self, step: Step, response: Message) -> None:
@@ -120,9 +120,3 @@ class Reads:
         if any(group - membership.electorate and 2 * len(group) > len(membership.voters) for group, membership in groups):
             return NON_VOTERS_COUNT
         return "too few members"
-
-
-def _has_committed_in_term(view: View) -> bool:
-    state = view.state
-    position = state.commit_index - state.log[0].index
-    return 0 <= position < len(state.log) and state.log[position].term == state.term

@@ -12,7 +12,7 @@ from kubeproof.conformance.nodes.long_runs.properties import Failed, Origin, Rec
 from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.member import find_violated_properties
 from kubeproof.conformance.nodes.narration import describe_changes
-from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Entry, Observed, Role
+from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Observed, Role
 from kubeproof.conformance.nodes.properties import STEP_PROPERTIES
 from kubeproof.conformance.nodes.protocol import Result
 from kubeproof.conformance.systems.raft.model.member import WRITE, WRITTEN
@@ -81,6 +81,8 @@ class Safety:
         restarts = step.name == RESTART
         has_new_log = after.log != before.log
         is_elected = after.role is Role.LEADER and (before.role is not Role.LEADER or before.term != after.term)
+        if restarts or after.role is not Role.FOLLOWER:
+            self._requested.pop(step.member, None)
         if restarts:
             self._note_restart(step)
         if is_elected and after.term in self._erased:
@@ -101,12 +103,11 @@ class Safety:
         if has_new_log or after.commit_index != before.commit_index:
             self._check_commits(step.member, after)
         if is_elected:
-            self._check_leader(step.member, after)
+            self._check_leader(step.member, step.after)
         if step.after.digest:
             self._check_digest(step.member, step.after)
 
     def _note_restart(self, step: Step) -> None:
-        self._requested.pop(step.member, None)
         if step.before.offers(WRITE, WRITTEN):
             stored_term = step.after.state.term
             self._erased |= {term: step.member for term in self._announced[step.member] if term > stored_term}
@@ -119,7 +120,10 @@ class Safety:
         if step.after.state.log == step.before.state.log:
             return
         requested = self._requested.pop(step.member, 0)
-        if step.after.last[1] < requested and _has_entry(step.before.state, step.after.state.log[0]):
+        is_known = step.before.has_entry(*step.after.state.log[0][:2])
+        acknowledged = max((index for (number, _), index in self._acknowledged.items() if number == step.member), default=0)
+        is_promised = step.after.last[1] < acknowledged or step.before.offers(WRITE)  # An acknowledgement follows a write.
+        if step.after.last[1] < requested and is_known and is_promised:
             sentence = f"member {step.member} has requested a snapshot of entry {requested}, and installed an older one"
             self._record.origin = Origin(OLDER_THAN_REQUESTED, sentence)
 
@@ -142,7 +146,7 @@ class Safety:
             if name == "match_index_never_falls" and step.before.membership != step.after.membership:
                 continue  # A library need not keep the match index of a non-voter.
             cause = step.name_cause()
-            if name == "acknowledged_entries_kept" and step.name == SNAPSHOT and _has_entry(before, after.log[0]):
+            if name == "acknowledged_entries_kept" and step.name == SNAPSHOT and step.before.has_entry(*after.log[0][:2]):
                 cause = SNAPSHOT_OF_KNOWN_ENTRY
             changes = ", and ".join(describe_changes(step.member, before, after))
             raise Failed(name, cause, f"member {step.member} {changes or 'changes an entry'}")
@@ -181,12 +185,13 @@ class Safety:
                 raise Failed("state_machine_safety", SUPERSEDED_ENTRY, message, why)
             raise Failed("state_machine_safety", f"a {state.role.value} commits another entry", message)
 
-    def _check_leader(self, number: int, state: Observed) -> None:
+    def _check_leader(self, number: int, view: View) -> None:
+        state = view.state
         self._checked.update(("election_safety", "leader_completeness"))
         if (other := self._leaders.setdefault(state.term, number)) != number:
             raise Failed("election_safety", "", f"members {other} and {number} are both leader in term {state.term}")
         for index, (term, other, committed_in) in self._committed.items():
-            if index >= state.log[0].index and committed_in < state.term and not _has_entry(state, Entry(index, term)):
+            if index >= state.log[0].index and committed_in < state.term and not view.has_entry(index, term):
                 message = f"member {number} is leader in term {state.term} without entry {index} of term {term}"
                 raise Failed("leader_completeness", "", f"{message}, which member {other} has committed")
 
@@ -202,8 +207,3 @@ def _undoes_change(step: Step) -> bool:
     is_installed = any(message.acknowledges == log[0].index for message in step.sends)
     keeps_change = any(is_change(entry.data) for entry in log[1:])
     return is_installed and keeps_change and step.before.membership != step.after.membership
-
-
-def _has_entry(state: Observed, entry: Entry) -> bool:
-    position = entry.index - state.log[0].index
-    return 0 <= position < len(state.log) and state.log[position].term == entry.term

@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRA
 
 BEST_LOG_WITHOUT_VOTE = "a former voter has the most up-to-date log, and refuses its vote"
 NO_VOTER_LEFT = "a former voter has the most up-to-date log, and no member knows that it is a voter"
-LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks for its vote"
+LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks it for a vote"
 CANDIDATE_HAS_LEADER = "a candidate has taken the sender of a snapshot for its leader, and refuses its vote ever since"
 SNAPSHOT_REPEATED = "a member gets the snapshot that it has again and again"
 COMPACTED_REJECTED = "a member rejects the entries that it has compacted"
@@ -144,10 +144,15 @@ def _explain_churn(steps: Sequence[Step], elections: int) -> Failed:
     return Failed("leader_stays", f"{kind} deposes each leader", message, why, _describe(sender, last.packet.view))
 
 
+def _asks_for_vote(number: int, view: View, other: int) -> bool:
+    """Return whether a member's timeout makes it send a request, and so its term, to another one."""
+    return view.membership.has_vote(number) and view.membership.has_vote(other)
+
+
 def _explain_higher_term(options: Mapping[str, Option], leader: int, number: int, view: View) -> str:
     """With CheckQuorum or PreVote, a member responds to an outdated leader. Otherwise only its own campaign deposes that."""
     responds = options.get("check_quorum", True) or (options.get("pre_vote") and not options.get("pre_vote_rollout"))
-    if not responds and not (view.membership.has_vote(number) and view.membership.has_vote(leader)):
+    if not responds and not _asks_for_vote(number, view, leader):
         return LEADER_IGNORED
     return f"{'a voter' if view.membership.has_vote(number) else 'a non-voter'} has a higher term than the leader"
 
@@ -183,11 +188,12 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
             refusals.setdefault(step.member, {})
         if step.packet and step.name in REQUESTS:
             candidate = step.packet.sender
-            if step.name == PRE_VOTE_REQUEST or (step.packet.message.term or 0) > step.before.state.term:
-                had_chance.add((candidate, step.member))
-            had_chance.add((step.member, candidate))  # The request tells the candidate's term.
             reason = explain_refusal(step.before, step.packet)
-            if reason is not Refusal.LONGER_LOG and (candidate, step.member) not in had_chance:
+            is_ahead = (step.packet.message.term or 0) > step.before.state.term
+            if is_ahead or reason is Refusal.NONE or step.name == PRE_VOTE_REQUEST:
+                had_chance.add((candidate, step.member))
+            is_outrun = (candidate, step.member) not in had_chance and not _asks_for_vote(step.member, step.before, candidate)
+            if is_outrun and reason is not Refusal.LONGER_LOG:
                 reason = Refusal.OUTRUN
             refusals.setdefault(candidate, {})[step.member] = reason
         for message in step.sends:
@@ -196,13 +202,11 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
     return refusals
 
 
-def _has_leader_from_snapshot(history: Sequence[Step], number: int) -> bool:
+def _has_leader_from_snapshot(cluster: Cluster, number: int) -> bool:
     """Return whether a member has learnt its present leader from a snapshot, and has stayed a candidate."""
-    changes = (
-        step for step in reversed(history) if step.member == number and step.before.state.leader != step.after.state.leader
-    )
-    last = next(changes, None)
-    return last is not None and last.name == SNAPSHOT and last.after.state.role in (Role.PRE_CANDIDATE, Role.CANDIDATE)
+    steps = (step for step in reversed(cluster.history) if step.member == number)
+    last = next((step for step in steps if step.before.state.leader != step.after.state.leader), None)
+    return last is not None and last.name == SNAPSHOT and cluster.views[number].state.role is not Role.FOLLOWER
 
 
 def _explain_no_leader(cluster: Cluster, views: Mapping[int, View], steps: Sequence[Step]) -> Failed:
@@ -222,7 +226,7 @@ def _explain_no_leader(cluster: Cluster, views: Mapping[int, View], steps: Seque
                 return Failed("leader_is_elected", "a quorum of votes does not elect", message, why, *states)
             cause = name_refusal(reason)
             refusers = [number for number, refusal in refusals[candidate].items() if refusal is Refusal.HAS_LEADER]
-            if reason is Refusal.HAS_LEADER and all(_has_leader_from_snapshot(cluster.history, number) for number in refusers):
+            if reason is Refusal.HAS_LEADER and all(_has_leader_from_snapshot(cluster, number) for number in refusers):
                 cause = CANDIDATE_HAS_LEADER
             return Failed("leader_is_elected", cause, message, *_list_refusals(refusals, [candidate]), *states)
     why_not = _list_refusals(refusals, candidates)

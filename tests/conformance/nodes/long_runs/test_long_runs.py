@@ -330,11 +330,11 @@ def test_only_the_failures_after_an_origin_have_its_cause():
 
 
 @pytest.mark.parametrize(
-    ("switch", "hazard"),
-    [("check_quorum", "candidate_never_learns_term"), ("as_v2", "leader_never_learns_term"), ("pre_vote", None)],
+    ("check_quorum", "pre_vote", "hazard"),
+    [(True, False, "candidate_never_learns_term"), (False, False, "leader_never_learns_term"), (False, True, None)],
 )
-def test_a_voter_that_has_missed_a_new_one_outruns_its_term(switch, hazard):
-    options = {"spares": 1, "step_down_on_removal": True, "check_quorum": False, switch: True}
+def test_a_voter_that_has_missed_a_new_one_outruns_its_term(check_quorum, pre_vote, hazard):
+    options = {"spares": 1, "step_down_on_removal": True, "check_quorum": check_quorum, "pre_vote": pre_vote}
     calm = Calm(cluster := Cluster(create_reference(), Features(0, 4, options, 1, ())))
     calm.cut_off = frozenset([3])
     calm.converge()
@@ -354,6 +354,16 @@ def test_a_voter_that_has_missed_a_new_one_outruns_its_term(switch, hazard):
         assert find_hazard(ETCD.name, failed.failure).id == hazard
     else:
         assert (hazard, cluster.views[calm.leader].membership.voters) == (None, {3, 4})
+
+
+def test_a_voter_that_should_tell_its_higher_term_is_no_hazard():
+    def mute_requests(_, outcome):
+        view, sends, results = outcome
+        return view, [sent for sent in sends if sent.to == 2], results
+
+    script = [Move(label, 2, "campaign", None) for label in range(60)]
+    run = repeat_run(edit_reference(mute_requests), Case(Features(0, 2, {}, 1, ()), script, has_calm=True))
+    assert [*run.failures] == ["leader_is_elected: a member refuses its vote because its term is higher"]
 
 
 def test_a_member_that_is_shut_down_leaves_no_message_in_flight():

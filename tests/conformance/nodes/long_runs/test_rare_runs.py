@@ -1,12 +1,16 @@
 """Shrunk runs of the shipped libraries that take hundreds of seeds to draw. As scripts, they outlast changes of the storm."""
 
+from itertools import count
+
 import pytest
 
+from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.features import FIXED, Features
 from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import Case, repeat_run
 from kubeproof.conformance.nodes.long_runs.storm import Move
+from kubeproof.conformance.nodes.node import Event
 from kubeproof.conformance.nodes.programs import HASHICORP, TIKV
 
 
@@ -90,3 +94,41 @@ def test_a_candidate_of_hashicorp_keeps_the_leader_that_has_sent_a_snapshot():
         42 2 campaign, 43 1 heartbeat, 44 3 campaign, 45 1 heartbeat, 46 1 heartbeat, 47 2 InstallSnapshot 0 46"""
     options = {"learners": 1, "max_append_entries": 1, "monotonic_log": True, "pipeline": True, "trailing_logs": 2}
     assert list_hazards(HASHICORP, 3, script, has_calm=True, pre_vote=True, **options) == ["candidate_keeps_leader"]
+
+
+@pytest.mark.parametrize(("conflicts", "hazards"), [(3, ["stale_last_entry_decides_vote"]), (1, [])])
+def test_a_stale_last_entry_decides_a_vote_of_hashicorp(conflicts, hazards):
+    """Members 1 and 4 have entries that were never committed. Member 1 gets a snapshot, and then member 4 campaigns."""
+    if reason := HASHICORP.explain_not_built():
+        pytest.skip(reason)
+    labels = count()
+
+    def take(number, name, group=(), is_done=lambda: False):
+        """Take an event, and deliver messages within a group until something is done. The others are lost."""
+        cluster.take(number, Event(name), next(labels))
+        while cluster.flight and not is_done():
+            packet = cluster.flight.pop(0)
+            if packet.sender in group and packet.message.to in group:
+                cluster.deliver(packet, next(labels))
+        cluster.flight = []
+
+    def has_snapshot():
+        return cluster.views[1].state.log[0].index == 4
+
+    with open_library(HASHICORP.name) as library:
+        options = {name: value for name, value in FIXED.items() if name in library.options}
+        cluster = Cluster(library, Features(0, 5, {**options, "monotonic_log": True}, 3, ()))
+        take(1, "campaign", {1, 2, 3, 4, 5})
+        for _ in range(conflicts):
+            take(1, "propose", {1, 4})
+        for number in 1, 3, 5:
+            take(number, "restart")
+        for name in "campaign", "propose", "compact":
+            take(2, name, {2, 3, 5})
+        for _ in range(3):
+            take(2, "heartbeat", {1, 2, 3, 5}, has_snapshot)
+        take(1, "campaign")
+        for _ in range(4):
+            take(4, "campaign", {1, 4})
+    assert has_snapshot()
+    assert [find_hazard(HASHICORP.name, failure).id for failure, _ in cluster.record.failures.values()] == hazards
