@@ -20,7 +20,9 @@ const patience = 30 * time.Second
 type scenario struct {
 	name      string
 	noPreVote bool
-	heartbeat bool // One heartbeat follows the snapshot.
+	transfer  bool // The candidate receives TimeoutNow instead of a snapshot.
+	lost      bool // TimeoutNow is lost.
+	heartbeat bool // One heartbeat follows the snapshot or TimeoutNow.
 	truncated bool // The leader fails before it has sent the snapshot's contents.
 	sameLogs  bool // The snapshot has the last entry of the cluster.
 	remedy    func(*cluster)
@@ -84,6 +86,16 @@ func (t lossyTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddress,
 		}
 	}
 	return t.InmemTransport.InstallSnapshot(id, to, q, r, data)
+}
+
+func (t lossyTransport) TimeoutNow(id raft.ServerID, to raft.ServerAddress, q *raft.TimeoutNowRequest, r *raft.TimeoutNowResponse) error {
+	if t.heartbeat {
+		defer t.phase.Store(oneHeartbeat)
+	}
+	if t.lost {
+		return io.ErrClosedPipe
+	}
+	return t.InmemTransport.TimeoutNow(id, to, q, r)
 }
 
 func must(err error) {
@@ -168,11 +180,7 @@ func (c *cluster) outcome() string {
 	return fmt.Sprintf("no leader for %v\n    lagging: %s\n    other:   %s", patience, describe(c.lagging), describe(c.other))
 }
 
-func (c *cluster) run() string {
-	c.bootstrap()
-	c.target.Store(c.lagging.address)
-	c.phase.Store(closed)
-	c.lagging.transport.DisconnectAll()
+func (c *cluster) snapshotToCandidate() {
 	for range 10 {
 		must(c.leader.Apply([]byte("x"), 0).Error())
 	}
@@ -183,6 +191,28 @@ func (c *cluster) run() string {
 	await("the follower's timeout", func() bool { return c.lagging.State() == raft.Candidate })
 	c.phase.Store(oneSnapshot)
 	await("the snapshot", func() bool { return c.phase.Load() == closed })
+}
+
+func (c *cluster) transferToCandidate() {
+	await("the follower's timeout", func() bool { return c.lagging.State() == raft.Candidate })
+	if c.leader.LeadershipTransferToServer(raft.ServerID(c.lagging.address), c.lagging.address).Error() == nil {
+		panic("the transfer was expected to fail")
+	}
+	await("the heartbeat", func() bool { return c.phase.Load() == closed })
+	// The leader may still refuse commands just after it has reported the failure.
+	await("one more entry", func() bool { return c.leader.Apply([]byte("y"), 0).Error() == nil })
+}
+
+func (c *cluster) run() string {
+	c.bootstrap()
+	c.target.Store(c.lagging.address)
+	c.phase.Store(closed)
+	c.lagging.transport.DisconnectAll()
+	if c.transfer {
+		c.transferToCandidate()
+	} else {
+		c.snapshotToCandidate()
+	}
 	must(c.leader.Shutdown().Error())
 	c.phase.Store(open)
 	connect(c.other, c.lagging)
@@ -211,6 +241,12 @@ func main() {
 		{name: "the leader fails after the snapshot, and returns later", remedy: func(c *cluster) {
 			c.start(c.leader)
 			connect(c.leader, c.other, c.lagging)
+		}},
+		{name: "control, TimeoutNow is lost and one heartbeat arrives", transfer: true, lost: true, heartbeat: true},
+		{name: "control, no heartbeat follows TimeoutNow", transfer: true},
+		{name: "the leader fails after TimeoutNow and one heartbeat, and the lagging voter is restarted later", transfer: true, heartbeat: true, remedy: func(c *cluster) {
+			c.start(c.lagging)
+			connect(c.other, c.lagging)
 		}},
 	}
 	results := make([]string, len(scenarios))
