@@ -29,7 +29,7 @@ BEST_LOG_WITHOUT_VOTE = "a former voter has the most up-to-date log, and refuses
 NO_VOTER_LEFT = "a former voter has the most up-to-date log, and no member knows that it is a voter"
 LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks it for a vote"
 CANDIDATE_HAS_LEADER = "a candidate has taken the sender of a snapshot for its leader, and refuses its vote ever since"
-SNAPSHOT_REPEATED = "a member gets the snapshot that it has again and again"
+SNAPSHOT_REPEATED = "a member rejects the entries after its snapshot, and so gets that snapshot again and again"
 COMPACTED_REJECTED = "a member rejects the entries that it has compacted"
 READ_AWAITS_REMOVED = "a read waits for a member that was removed"
 UNCOMMITTED_REQUESTED = "a voter that the quorum needs has requested a snapshot of an uncommitted entry"
@@ -157,6 +157,11 @@ def _explain_higher_term(options: Mapping[str, Option], leader: int, number: int
     return f"{'a voter' if view.membership.has_vote(number) else 'a non-voter'} has a higher term than the leader"
 
 
+def _get_next_index(leader: View, number: int) -> int:
+    """Return the index of the entry that a leader sends to a member next, or 0 if it reports none."""
+    return next((peer.next_index or 0 for peer in leader.state.progress if peer.node == number), 0)
+
+
 def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[Step]) -> Failed:
     views = cluster.views
     view = views[number]
@@ -166,13 +171,14 @@ def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[St
     elif not received:
         cause = "the leader sends nothing"
     elif not any(step.name == SNAPSHOT for step in received):
-        next_index = next((peer.next_index for peer in views[leader].state.progress if peer.node == number), None)
-        is_compacted = next_index is not None and next_index <= view.state.log[0].index
+        is_compacted = 0 < _get_next_index(views[leader], number) <= view.state.log[0].index
         cause = COMPACTED_REJECTED if is_compacted else "a member gets neither the missing entries nor a snapshot"
     elif any(step.name == SNAPSHOT and any(message.acknowledges for message in step.sends) for step in received) and (
         view.state.commit_index >= views[leader].state.log[0].index
     ):
-        cause = SNAPSHOT_REPEATED
+        of_leader = (step for step in recent if step.member == leader)
+        rejects = any(_get_next_index(step.after, number) < _get_next_index(step.before, number) for step in of_leader)
+        cause = SNAPSHOT_REPEATED if rejects else "the leader repeats an installed snapshot instead of sending the next entries"
     else:
         cause = "a member refuses the snapshot"
     why = _describe(leader, views[leader]), _describe(number, view)
