@@ -7,6 +7,7 @@ is named first.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from itertools import takewhile
 
 from kubeproof.conformance.nodes.long_runs.authority import Refusal, explain_refusal
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
@@ -17,6 +18,7 @@ from kubeproof.conformance.nodes.long_runs.members import (
     REQUEST_SNAPSHOT,
     REQUESTS,
     SNAPSHOT,
+    TIMEOUT_NOW,
     View,
 )
 from kubeproof.conformance.nodes.long_runs.properties import Failed
@@ -28,7 +30,7 @@ from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRA
 BEST_LOG_WITHOUT_VOTE = "a former voter has the most up-to-date log, and refuses its vote"
 NO_VOTER_LEFT = "a former voter has the most up-to-date log, and no member knows that it is a voter"
 LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks it for a vote"
-CANDIDATE_HAS_LEADER = "a candidate has taken the sender of a snapshot for its leader, and refuses its vote ever since"
+CANDIDATE_HAS_LEADER = "after a snapshot or a transfer, a candidate keeps a leader, and so refuses its vote"
 SNAPSHOT_REPEATED = "a member rejects the entries after its snapshot, and so gets that snapshot again and again"
 COMPACTED_REJECTED = "a member rejects the entries that it has compacted"
 READ_AWAITS_REMOVED = "a read waits for a member that was removed"
@@ -208,11 +210,11 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
     return refusals
 
 
-def _has_leader_from_snapshot(cluster: Cluster, number: int) -> bool:
-    """Return whether a member has learnt its present leader from a snapshot, and has stayed a candidate."""
-    steps = (step for step in reversed(cluster.history) if step.member == number)
-    last = next((step for step in steps if step.before.state.leader != step.after.state.leader), None)
-    return last is not None and last.name == SNAPSHOT and cluster.views[number].state.role is not Role.FOLLOWER
+def _was_interrupted_as_candidate(history: Sequence[Step], number: int) -> bool:
+    """Return whether a member is a candidate, and already was one when it received a snapshot or a transfer."""
+    steps = (step for step in reversed(history) if step.member == number)
+    campaign = takewhile(lambda step: Role.FOLLOWER not in (step.before.state.role, step.after.state.role), steps)
+    return any(step.name in (SNAPSHOT, TIMEOUT_NOW) for step in campaign)
 
 
 def _explain_no_leader(cluster: Cluster, views: Mapping[int, View], steps: Sequence[Step]) -> Failed:
@@ -231,8 +233,8 @@ def _explain_no_leader(cluster: Cluster, views: Mapping[int, View], steps: Seque
                 why = f"{name_members(willing)} would vote for member {candidate}, which does not become leader"
                 return Failed("leader_is_elected", "a quorum of votes does not elect", message, why, *states)
             cause = name_refusal(reason)
-            refusers = [number for number, refusal in refusals[candidate].items() if refusal is Refusal.HAS_LEADER]
-            if reason is Refusal.HAS_LEADER and all(_has_leader_from_snapshot(cluster, number) for number in refusers):
+            refusers = [number for number, refusal in refusals[candidate].items() if refusal is reason]
+            if reason is Refusal.HAS_LEADER and all(_was_interrupted_as_candidate(cluster.history, each) for each in refusers):
                 cause = CANDIDATE_HAS_LEADER
             return Failed("leader_is_elected", cause, message, *_list_refusals(refusals, [candidate]), *states)
     why_not = _list_refusals(refusals, candidates)

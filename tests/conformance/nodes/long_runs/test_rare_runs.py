@@ -9,8 +9,9 @@ from kubeproof.conformance.nodes.long_runs.features import FIXED, Features
 from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import Case, repeat_run
+from kubeproof.conformance.nodes.long_runs.stalls import _was_interrupted_as_candidate
 from kubeproof.conformance.nodes.long_runs.storm import Move
-from kubeproof.conformance.nodes.node import Event
+from kubeproof.conformance.nodes.node import Event, Role
 from kubeproof.conformance.nodes.programs import HASHICORP, TIKV
 
 
@@ -132,3 +133,14 @@ def test_a_stale_last_entry_decides_a_vote_of_hashicorp(conflicts, hazards):
             take(4, "campaign", {1, 4})
     assert has_snapshot()
     assert [find_hazard(HASHICORP.name, failure).id for failure, _ in cluster.record.failures.values()] == hazards
+
+
+def test_a_candidate_of_hashicorp_keeps_the_leader_that_has_handed_over_to_it():
+    script = """1 1 campaign, 2 2 RequestPreVote 0 1, 3 1 RequestPreVoteResponse 0 2, 4 2 RequestVote 0 3,
+        5 1 RequestVoteResponse 0 4, 6 2 AppendEntries 0 5, 7 1 AppendEntriesResponse 0 6, 8 2 AppendEntries 0 7,
+        9 1 AppendEntriesResponse 0 8, 10 1 transfer_leader 2, 11 1 heartbeat, 12 2 campaign, 13 2 TimeoutNow 0 10,
+        14 2 AppendEntries 0 11, 15 1 restart"""
+    run = play(HASHICORP, 2, script, pre_vote=True)
+    candidate = run.cluster.views[2].state
+    assert (candidate.role, candidate.leader) == (Role.PRE_CANDIDATE, 1)
+    assert [_was_interrupted_as_candidate(run.cluster.history, number) for number in (1, 2)] == [False, True]
