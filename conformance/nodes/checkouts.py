@@ -217,5 +217,5 @@ def _compile(library: Library, build: Build, adapter: Path) -> None:
         run_installer(build.alone, adapter)
     except CannotBeInstalled as error:
         reason = str(error).replace(f"{adapter.with_name('library')}/", "").replace("../library/", "")
-        raise CannotBeInstalled(f"{library.title} does not build: {reason}") from None
+        raise CannotBeInstalled(f"{library.title} does not build (kubeproof supports {library.versions}): {reason}") from None
     raise library.refuse(f"its adapter does not build with this one: {errors[0]}")

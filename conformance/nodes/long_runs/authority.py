@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.model.member import ANSWER, TRANSFER, WR
 
 NAMED_TARGET = "the application has named a non-voter as the target"
 HANDED_OVER = "a non-voter campaigns when it is told to take over"
-LOG_SHORTENED = "a snapshot has just replaced a conflicting log that was no shorter"
+LOG_SHORTENED = "a snapshot has just replaced a log that was no shorter"
 
 
 class Refusal(StrEnum):
@@ -80,7 +80,7 @@ class Authority:
         self._late: set[int] = set()
         """The steps that have finished a write. Their requests may stem from a time at which the log was shorter."""
         self._shortened: dict[int, int] = {}
-        """The last index of a member's conflicting log, while a snapshot that is no longer stands in its place."""
+        """The index at which a member's log ended before a snapshot replaced it, if that is at least the snapshot's index."""
         self._sent_shortened: set[int] = set()
         """The steps in which such a member has sent requests."""
         self._known: dict[int, int] = {}
@@ -176,9 +176,9 @@ class Authority:
             self._check_quorum(step, "commit_quorum", holders, f"commits entry {after.commit_index} with the acknowledgements")
 
     def _note_last_entry(self, step: Step) -> None:
-        term, index = step.after.last
+        index = step.after.last[1]
         former = self._shortened.pop(step.member, 0)
-        if step.name == SNAPSHOT and not step.before.has_entry(index, term):
+        if step.name == SNAPSHOT:
             former = max(former, step.before.last[1])
         # A restart reads the stored log again, which can still have a conflicting entry at the index of the snapshot.
         if (step.name == SNAPSHOT and former >= index) or (step.name == RESTART and 0 < former == index):

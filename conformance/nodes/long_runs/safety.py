@@ -81,7 +81,7 @@ class Safety:
         restarts = step.name == RESTART
         has_new_log = after.log != before.log
         is_elected = after.role is Role.LEADER and (before.role is not Role.LEADER or before.term != after.term)
-        if restarts or after.role is not Role.FOLLOWER:
+        if restarts or after.role in (Role.CANDIDATE, Role.LEADER):
             self._requested.pop(step.member, None)
         if restarts:
             self._note_restart(step)

@@ -31,7 +31,7 @@ BEST_LOG_WITHOUT_VOTE = "a former voter has the most up-to-date log, and refuses
 NO_VOTER_LEFT = "a former voter has the most up-to-date log, and no member knows that it is a voter"
 LEADER_IGNORED = "without CheckQuorum and PreVote, a member with a higher term ignores the leader, and never asks it for a vote"
 CANDIDATE_HAS_LEADER = "after a snapshot or a transfer, a candidate keeps a leader, and so refuses its vote"
-SNAPSHOT_REPEATED = "a member rejects the entries after its snapshot, and so gets that snapshot again and again"
+SNAPSHOT_REPEATED = "a member that had entries up to its snapshot rejects the next ones, and gets that snapshot again and again"
 COMPACTED_REJECTED = "a member rejects the entries that it has compacted"
 READ_AWAITS_REMOVED = "a read waits for a member that was removed"
 UNCOMMITTED_REQUESTED = "a voter that the quorum needs has requested a snapshot of an uncommitted entry"
@@ -164,6 +164,17 @@ def _get_next_index(leader: View, number: int) -> int:
     return next((peer.next_index or 0 for peer in leader.state.progress if peer.node == number), 0)
 
 
+def _explain_repeated_snapshot(cluster: Cluster, leader: int, number: int, recent: Sequence[Step]) -> str:
+    of_leader = (step for step in recent if step.member == leader)
+    if not any(_get_next_index(step.after, number) < _get_next_index(step.before, number) for step in of_leader):
+        return "the leader repeats an installed snapshot instead of sending the next entries"
+    index = cluster.views[number].state.log[0].index
+    logs = (step.before.state.log for step in cluster.history if step.member == number and step.name == SNAPSHOT)
+    if any(entry.index >= index for log in logs for entry in log[1:]):
+        return SNAPSHOT_REPEATED
+    return "a member that has only its snapshot rejects the entries after it"
+
+
 def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[Step]) -> Failed:
     views = cluster.views
     view = views[number]
@@ -178,9 +189,7 @@ def _explain_lag(cluster: Cluster, leader: int, number: int, recent: Sequence[St
     elif any(step.name == SNAPSHOT and any(message.acknowledges for message in step.sends) for step in received) and (
         view.state.commit_index >= views[leader].state.log[0].index
     ):
-        of_leader = (step for step in recent if step.member == leader)
-        rejects = any(_get_next_index(step.after, number) < _get_next_index(step.before, number) for step in of_leader)
-        cause = SNAPSHOT_REPEATED if rejects else "the leader repeats an installed snapshot instead of sending the next entries"
+        cause = _explain_repeated_snapshot(cluster, leader, number, recent)
     else:
         cause = "a member refuses the snapshot"
     why = _describe(leader, views[leader]), _describe(number, view)
@@ -211,9 +220,9 @@ def _collect_refusals(steps: Sequence[Step]) -> Refusals:
 
 
 def _was_interrupted_as_candidate(history: Sequence[Step], number: int) -> bool:
-    """Return whether a member is a candidate, and already was one when it received a snapshot or a transfer."""
+    """Return whether a member has been a candidate ever since it received a snapshot or a transfer."""
     steps = (step for step in reversed(history) if step.member == number)
-    campaign = takewhile(lambda step: Role.FOLLOWER not in (step.before.state.role, step.after.state.role), steps)
+    campaign = takewhile(lambda step: step.after.state.role in (Role.PRE_CANDIDATE, Role.CANDIDATE), steps)
     return any(step.name in (SNAPSHOT, TIMEOUT_NOW) for step in campaign)
 
 

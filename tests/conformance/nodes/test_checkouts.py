@@ -223,7 +223,9 @@ def test_a_gap_in_the_log_or_an_endless_loop_is_blamed_on_the_library(file, old,
 def test_the_compilers_error_is_shown(check_out: Checkout) -> None:
     checkout = check_out(ETCD)
     (checkout / "mine.go").write_text("package raft\n\nvar a = missing\nvar b = lacking\n")
-    with pytest.raises(InvalidInput, match=r"etcd-io/raft does not build: mine\.go:3:9: undefined: missing$"):
+    with pytest.raises(
+        InvalidInput, match=r"etcd-io/raft does not build \(.* 3\.6, 3\.7 and main\): mine\.go:3:9: undefined: missing$"
+    ):
         build_checkout(str(checkout))
 
 

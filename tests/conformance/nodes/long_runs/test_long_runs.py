@@ -388,17 +388,19 @@ def test_a_request_that_has_waited_for_a_write_says_nothing_about_the_present_lo
     assert (refuse_after("campaign"), refuse_after("written")) == (["refusal_has_reason"], [])
 
 
-@pytest.mark.parametrize(("next_index", "is_known"), [(4, True), (5, False)])
-def test_a_repeated_snapshot_is_a_known_bug_only_if_the_next_entries_are_rejected(next_index, is_known):
+@pytest.mark.parametrize(
+    ("next_index", "later", "is_known"), [(4, [Entry(5, 1)], True), (4, [], False), (5, [Entry(5, 1)], False)]
+)
+def test_a_repeated_snapshot_is_a_known_bug_only_if_a_member_with_entries_rejects_the_next(next_index, later, is_known):
     cluster = Cluster(create_reference(), Features(0, 2, {}, 1, ()))
 
     def make_view(role, *progress):
-        return structs.replace(cluster.views[1], state=Observed(role, 1, (Entry(4, 1),), 4, progress=progress))
+        return structs.replace(cluster.views[1], state=Observed(role, 1, (Entry(4, 1), *later), 4, progress=progress))
 
     follower, leader = make_view(Role.FOLLOWER), make_view(Role.LEADER, Progress(2, 4, 5))
     cluster.views = {1: leader, 2: follower}
     snapshot = Packet(1, Message(2, "Snapshot", purpose="snapshot"), 0, leader)
-    recent = [
+    cluster.history = recent = [
         Step(1, 2, None, snapshot, follower, follower, [Message(1, "Response", acknowledges=4)]),
         Step(2, 1, Event("tick"), None, leader, make_view(Role.LEADER, Progress(2, 4, next_index)), []),
     ]

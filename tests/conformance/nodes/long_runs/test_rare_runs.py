@@ -82,6 +82,15 @@ def test_an_older_snapshot_serves_the_request_of_a_member_of_tikv():
     assert list_hazards(TIKV, 4, script.replace("20 4 request_snapshot,", ""), **options) == []
 
 
+def test_the_request_of_a_member_of_tikv_outlasts_a_pre_vote():
+    script = """1 1 campaign, 2 3 MsgRequestPreVote 0 1, 3 1 MsgRequestPreVoteResponse 0 2, 4 3 MsgRequestVote 0 3,
+        5 1 MsgRequestVoteResponse 0 4, 6 1 heartbeat, 7 3 MsgHeartbeat 0 6, 8 2 MsgHeartbeat 0 6,
+        9 1 MsgHeartbeatResponse 0 7, 10 1 propose, 11 1 MsgHeartbeatResponse 0 8, 12 3 MsgAppend 0 9,
+        13 2 MsgAppend 0 11, 14 1 MsgAppendResponse 0 12, 15 1 heartbeat, 16 2 MsgHeartbeat 0 15, 17 1 compact,
+        18 1 MsgHeartbeatResponse 0 16, 19 2 request_snapshot, 20 2 campaign, 21 2 MsgSnapshot 0 18"""
+    assert list_hazards(TIKV, 3, script, pre_vote=True, request_snapshots=True) == ["older_snapshot_serves_request"]
+
+
 def test_a_candidate_of_hashicorp_keeps_the_leader_that_has_sent_a_snapshot():
     script = """1 1 campaign, 2 2 RequestPreVote 0 1, 3 1 RequestPreVoteResponse 0 2, 4 2 RequestVote 0 3,
         5 1 RequestVoteResponse 0 4, 6 3 AppendEntries 0 5, 7 1 AppendEntriesResponse 0 6, 8 3 AppendEntries 0 7,
