@@ -278,7 +278,10 @@ WITHOUT_CIRCLES = (
     "conformance/explore",
     "conformance/failover",
     "conformance/manifests/incidents",
+    "conformance/systems/election",
+    "conformance/systems/kubernetes/inputs",
     "conformance/systems/kubernetes/model/failover",
+    "conformance/systems/raft",
     "impl/apiserver",
 )
 

@@ -7,8 +7,7 @@ from collections.abc import Iterator
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import make_run_format
-
-SYSTEM = "elector"
+from kubeproof.conformance.systems.election.trace import SYSTEM
 
 
 def _check(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:

@@ -7,7 +7,7 @@ These run the reference implementation, impl/raft:
 - `simulation/` runs larger clusters under random faults, for `kubeproof simulate`.
 - `interaction/` runs the datadriven test files of etcd-io/raft.
 
-These check recorded traces for `kubeproof check`, and `formats` chooses between them:
+These check recorded traces for `kubeproof check`, and `formats` chooses between them by their `signatures`:
 
 - `trace/` expects the exact behaviour of etcd-io/raft. It also has the safety rules that all three share.
 - `paper/` expects only what the Raft paper requires, so it suits any library.

@@ -13,26 +13,24 @@ import re
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import combinations
-from typing import Any, Literal
-
-import msgspec
+from typing import Literal
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Citation
 from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Link, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import parse_leading_object
 from kubeproof.conformance.run.run import RunReader, make_run_format
-from kubeproof.conformance.run.signatures import Signature
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.raft.signatures import (
+    ETCD_RAFT_SIGNATURE,
+    FACT_SIGNATURE,
+    is_etcd_raft_line,
+    is_raft_facts_line,
+)
 
 RULES = ("raft", "etcd")
 """The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
-FACT_SIGNATURE = Signature(
-    ("fact", "node"), ("kubeproof", "version"), others=("term", "vote", "role", "index", "entries", "voters", "write")
-)
-ETCD_RAFT_SIGNATURE = Signature(("event", "tag", "nid"), ("tag", "event", "nid"))
 _NODE = re.compile(rb'"node"\s*:\s*("[^"]*"|\d+)')
 _OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
@@ -74,17 +72,6 @@ def _merge_traces(recordings: Sequence[Recording], _limits: Limits) -> OpenedTra
     return open_merged(recordings)
 
 
-class _Record(msgspec.Struct):
-    tag: Any = None
-
-
-def _is_etcd_trace_line(line: bytes) -> bool:
-    try:
-        return b'"trace"' in line and bool(msgspec.json.decode(line, type=_Record).tag == "trace")
-    except ValueError, RecursionError:
-        return False
-
-
 def _check_facts(
     recordings: Sequence[Recording], limits: Limits, clock_skew: float | None = None, *, merges: bool = True
 ) -> CheckedTrace:
@@ -106,21 +93,13 @@ def _relate_facts(recordings: Sequence[Recording], _limits: Limits) -> Iterator[
             yield Link(first, second, is_certain=False)
 
 
-def is_raft_facts_line(line: bytes) -> bool:
-    """Return whether a line is a fact or the version line of `raft-facts`."""
-    if b'"fact"' not in line and b'"raft-facts"' not in line:
-        return False
-    record = parse_leading_object(line)[0] or {}
-    return record.get("kubeproof") == "raft-facts" or ("fact" in record and "node" in record)
-
-
 FORMATS = (
     make_run_format("raft", open_run)._replace(
         open_by_rules={name: partial(open_run, rules=name) for name in RULES}, make_certain_checker=_make_certain_checker
     ),
     Format(
         "etcd-raft",
-        _is_etcd_trace_line,
+        is_etcd_raft_line,
         _open_trace,
         '"tag":"trace" (a trace of etcd-io/raft)',
         ETCD_RAFT_SIGNATURE,

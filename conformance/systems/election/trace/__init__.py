@@ -7,3 +7,6 @@
 - timeline.py puts the events before a finding into words.
 - checking.py is the entry point, and joins these into an account.
 """
+
+SYSTEM = "elector"
+"""The name in the header of such a Run."""

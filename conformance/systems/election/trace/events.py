@@ -39,7 +39,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, LineSink, RunReader, write_run
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_takeover_time
-from kubeproof.conformance.systems.election.formats import SYSTEM
+from kubeproof.conformance.systems.election.trace import SYSTEM
 
 RIVAL = "rival"
 """The candidate that the reference runs."""

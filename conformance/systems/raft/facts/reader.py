@@ -19,7 +19,7 @@ from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Version
-from kubeproof.conformance.systems.raft.formats import FACT_SIGNATURE, is_raft_facts_line
+from kubeproof.conformance.systems.raft.signatures import FACT_SIGNATURE, is_raft_facts_line
 
 _SCHEMA = Schema(
     Fact,
