@@ -1,5 +1,6 @@
 // Shows what the address names. Every step is a link to another address, so reloading and the browser's history just work.
 
+const FIELDS = "input:not([type=checkbox]), textarea, select";  // These take the keys for themselves.
 let latestRequest = 0;
 
 async function showPlace() {
@@ -17,7 +18,7 @@ async function showPlace() {
   } catch (error) {
     if (number !== latestRequest) return;
     showMain(null);
-    showError(`This address cannot be shown. ${error.message}`);
+    showError(`This address cannot be shown. ${error.message} `, element("a", { href: "#" }, "Go to the first screen"));
   }
   document.body.removeAttribute("aria-busy");
 }
@@ -30,9 +31,10 @@ function showMain(id) {
   byId("error").hidden = true;
 }
 
-function showError(message) {
-  fill("error", message, " ", element("a", { href: "#" }, "Go to the first screen"));
+function showError(...message) {
+  fill("error", message);
   byId("error").hidden = false;
+  byId("error").scrollIntoView({ block: "nearest" });
 }
 
 function showTitle(title, tooltip = "") {
@@ -43,10 +45,10 @@ function showTitle(title, tooltip = "") {
 
 function handleKey(event) {
   if (byId("stepping").hidden || event.ctrlKey || event.metaKey || event.altKey) return;
-  const actions = { Escape: cancelSearch };
+  const actions = { Escape: () => cancelOrLeaveField(event.target) };
   if (event.target === byId("filter")) {
     Object.assign(actions, { ArrowDown: () => moveFocus(1), Enter: () => moveFocus(1) });
-  } else if (!event.target.matches("input:not([type=checkbox]), textarea, select")) {
+  } else if (!event.target.matches(FIELDS)) {
     Object.assign(actions, {
       ArrowLeft: () => moveBy(-1),
       ArrowRight: () => moveBy(1),
@@ -57,7 +59,7 @@ function handleKey(event) {
       "/": () => byId("filter").focus(),
       r: runOn,
       f: () => byId("goal").focus(),
-      s: () => byId("save").click(),
+      s: save,
     });
   }
   if (!Object.hasOwn(actions, event.key)) return;
@@ -65,6 +67,19 @@ function handleKey(event) {
   actions[event.key]();
 }
 
+function cancelOrLeaveField(focused) {
+  cancelSearch();
+  if (focused.matches(FIELDS)) focused.blur();
+}
+
+// The second click of a double click would hit whatever the first one has put under the pointer. The arrows stay where they are.
+function ignoreRepeatedClick(event) {
+  if (event.detail < 2 || !event.target.closest("a, button") || event.target.closest("nav")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+addEventListener("click", ignoreRepeatedClick, { capture: true });
 addEventListener("hashchange", showPlace);
 addEventListener("keydown", handleKey);
 showPlace();

@@ -25,28 +25,27 @@ function linkTo(changes) {
   return `#${formatPlace({ ...readPlace(), at: null, ...changes })}`;
 }
 
+function reportLostServer() {
+  throw new Error("kubeproof does not respond. Start it again, and append the part of this address from # on to its new address.");
+}
+
 // Returns the response, or throws an error with the server's message.
 async function request(operation, query, signal) {
-  let response;
-  try {
-    response = await fetch(`${operation}?${query}`, { signal });
-  } catch (error) {
-    if (signal?.aborted) throw error;
-    throw new Error("kubeproof does not respond. Start it again, and append the part of this address from # on to its new address.");
-  }
+  const response = await fetch(`${operation}?${query}`, { signal }).catch(reportLostServer);
   if (!response.ok) throw new Error(await response.text());
   return response;
 }
 
 async function requestJson(operation, query) {
-  return (await request(operation, query)).json();
+  return (await request(operation, query)).json().catch(reportLostServer);
 }
 
 // Yields the JSON lines of a response as they arrive.
 async function* readLines(response) {
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
-  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+  const read = () => reader.read().catch(reportLostServer);
+  for (let chunk = await read(); !chunk.done; chunk = await read()) {
     const lines = (rest + chunk.value).split("\n");
     rest = lines.pop();
     yield* lines.map((line) => JSON.parse(line));

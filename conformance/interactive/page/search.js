@@ -16,15 +16,15 @@ const BUDGETS = {
   outages: "of a kubelet's connection",
 };
 let runningSearch = null;
-let searchedPlace = "";  // the place for which the form is filled, without its settings
+let searchedHazard = null;  // the documented hazard for which the form is filled
+const enteredBudgets = new Map();  // what the user has typed, which replaces what the path has left
 let foundAt = null;  // the address to which the last search has led, where its outcome stays visible
 
 function showSearch({ screen, settings, condition_example: example }) {
-  const place = formatPlace({ ...readPlace(), set: [] });
-  const isSameState = place === searchedPlace;  // Only the kinds of fault have changed, and the entered budgets stay.
-  const hasOtherHazard = readPlace().hazard !== new URLSearchParams(searchedPlace).get("hazard");
-  const chosen = (hasOtherHazard && readPlace().hazard) || byId("goal").selectedOptions[0]?.value;
-  searchedPlace = place;
+  const { hazard } = readPlace();
+  if (hazard !== searchedHazard) enteredBudgets.clear();
+  const chosen = (hazard !== searchedHazard && hazard) || byId("goal").selectedOptions[0]?.value;
+  searchedHazard = hazard;
   const groups = Object.entries(GOAL_GROUPS).map(([kind, label]) => {
     const goals = screen.goals.filter((goal) => goal.kind === kind);
     return goals.length > 0 && element("optgroup", { label }, goals.map(({ id }) => element("option", { value: id, selected: id === chosen }, id)));
@@ -39,8 +39,11 @@ function showSearch({ screen, settings, condition_example: example }) {
   fill("search-faults", mixed.map(drawChoices));
   [...byId("search-faults").querySelectorAll("input")].find((input) => input.value === focused)?.focus();
   byId("search-faults").onchange = () => { location.hash = linkTo({ set: readSettings(byId("search"), mixed), at: readPlace().at }); };
-  if (!isSameState || !mixed.length) fill("budgets", Object.entries(screen.budgets).map((budget) => drawBudget(budget, screen.view.kind === "failover")));
-  byId("budgets").oninput = () => describeBounds(mixed, screen.bounds);
+  fill("budgets", Object.entries(screen.budgets).map((budget) => drawBudget(budget, screen.view.kind === "failover")));
+  byId("budgets").oninput = ({ target }) => {
+    enteredBudgets.set(target.name, target.value);
+    describeBounds(mixed, screen.bounds);
+  };
   byId("bounds").hidden = !mixed.length && !listBudgets().length && !Object.keys(screen.bounds).length;
   describeBounds(mixed, screen.bounds);
   if (location.hash !== foundAt) showOutcome("");
@@ -66,6 +69,7 @@ function describeBounds(mixed, bounds) {
 
 function drawBudget([name, value], isFailover) {
   const label = drawField({ name, value });
+  label.querySelector("input").value = enteredBudgets.get(name) || value;
   if (isFailover) label.append(element("small", {}, BUDGETS[name]));
   return label;
 }
@@ -81,9 +85,10 @@ async function search() {
   showOutcome("Searching…");
   try {
     for await (const report of readLines(await request("search", query, controller.signal))) {
-      if (report.outcome) endSearch(report);
-      else showOutcome(`Searching: ${formatCount(report.states, "state")}, none within ${formatCount(report.depth, "step")}`);
+      if (report.outcome) return endSearch(report);
+      showOutcome(`Searching: ${formatCount(report.states, "state")}, none within ${formatCount(report.depth, "step")}`);
     }
+    reportLostServer();  // The response has no length, so it ends without an error if the server exits.
   } catch (error) {
     if (!controller.signal.aborted) showOutcome(error.message, "is-bad");
   }
@@ -98,6 +103,7 @@ function endSearch({ outcome, message, path }) {
     byId("outcome").append(". Allow more above, go back some steps, or start again with larger sizes.");
     if (shown.screen.view.kind === "failover") byId("outcome").append(" A search never deletes a pod with --force; you can.");
   }
+  if (outcome === "invalid" && !byId("condition").hidden) byId("condition").focus();
   if (outcome === "found") {
     foundAt = linkTo({ path });
     location.hash = foundAt;
@@ -125,7 +131,13 @@ function showOutcome(message, tone = "") {
 byId("cancel").onclick = cancelSearch;
 byId("search").onsubmit = (event) => {
   event.preventDefault();
+  byId("find").focus();  // A field would take the keys that move along the path.
   search();
+};
+// An outcome or a running search is about the former goal and limits.
+byId("search").oninput = () => {
+  cancelSearch();
+  showOutcome("");
 };
 byId("search").onkeydown = (event) => {
   if (event.key !== "Enter" || event.shiftKey || !event.target.matches("select, textarea")) return;

@@ -24,8 +24,26 @@ function showStart({ title, system, given, settings, meanings, hazards }) {
   fill("fields", described.map(drawChoices), others.length > 0 && element("details", { open: !hazards.length }, summary, rows));
   byId("settings").onsubmit = (event) => {
     event.preventDefault();
-    location.hash = linkTo({ set: readSettings(event.target, settings), path: "" });
+    startStepping(readSettings(event.target, settings));
   };
+  byId("settings-error").hidden = true;
+  enteredBudgets.clear();
+}
+
+// Only the model knows which settings fit together. The form stays as it is until the server has accepted them.
+async function startStepping(set) {
+  const origin = location.hash;
+  try {
+    await request("start", formatPlace({ ...readPlace(), set }));
+  } catch (error) {
+    fill("settings-error", error.message);
+    byId("settings-error").hidden = false;
+    byId("settings-error").scrollIntoView({ block: "nearest" });
+    return;
+  }
+  if (location.hash !== origin) return;
+  history.replaceState(null, "", linkTo({ set }));  // The browser's back button then returns to these settings.
+  location.hash = linkTo({ set, path: "" });
 }
 
 function drawHazard(hazard) {

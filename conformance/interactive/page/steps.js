@@ -17,10 +17,8 @@ function showSteps(response) {
   fill("picture", drawView(screen.view));
   byId("filter").value = "";
   showChoices();
-  byId("ordinary").scrollTop = byId("faults").scrollTop = 0;
+  byId("caption").scrollTop = byId("ordinary").scrollTop = byId("faults").scrollTop = 0;
   byId("run-on").disabled = screen.is_converged;
-  byId("save").href = `run.ndjson?${formatPlace(readPlace())}`;
-  byId("save").download = `${shown.title.split(",")[0].replace(/\W+/g, "-")}-${screen.path.length}-steps.ndjson`;
   if (hadFocus === "choices") listFocusable()[0]?.focus({ preventScroll: true });
   if (hadFocus === "path") byId("path").querySelector("[aria-current]").focus();
 }
@@ -190,5 +188,20 @@ async function runOn() {
   }
 }
 
+// The page fetches the file itself, since it would not learn that the download of a link has failed.
+async function save() {
+  const place = readPlace();
+  const download = `${shown.title.split(",")[0].replace(/\W+/g, "-")}-${place.at ?? countSteps(place.path)}-steps.ndjson`;
+  try {
+    const href = URL.createObjectURL(await (await request("run.ndjson", formatPlace(place))).blob().catch(reportLostServer));
+    element("a", { href, download }).click();
+    URL.revokeObjectURL(href);
+    byId("error").hidden = true;
+  } catch (error) {
+    showError(`The path was not saved. ${error.message}`);
+  }
+}
+
+byId("save").onclick = save;
 byId("filter").oninput = showChoices;
 byId("run-on").onclick = runOn;

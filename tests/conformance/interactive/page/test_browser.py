@@ -1,7 +1,9 @@
 """The interactive page in Chromium, used as a person would use it."""
 
 import json
+import socket
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -10,6 +12,7 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore.inputs import UserInputs, load_input
 from kubeproof.conformance.interactive.documented import list_hazards
+from kubeproof.conformance.interactive.page.server import PageServer
 from kubeproof.conformance.interactive.page.site import Site
 from kubeproof.conformance.interactive.runs import open_run
 from kubeproof.conformance.interactive.screen import Progress
@@ -38,7 +41,7 @@ def page(tab):
     problems = []
 
     def note_request(request):
-        if not request.url.startswith(("http://127.0.0.1:", "file:")):
+        if not request.url.startswith(("http://127.0.0.1:", "blob:http://127.0.0.1:", "file:")):
             problems.append(request.url)
 
     listeners = {"pageerror": lambda error: problems.append(error), "request": note_request}
@@ -46,6 +49,7 @@ def page(tab):
         tab.on(event, listener)
     yield tab
     tab.goto("about:blank")
+    tab.set_viewport_size({"width": 1280, "height": 800})
     for event, listener in listeners.items():
         tab.remove_listener(event, listener)
     assert problems == []
@@ -198,7 +202,9 @@ def test_a_search_says_why_it_finds_nothing_and_takes_other_bounds(page, failove
     assert "the latest backup lacks that" in page.inner_text("#faults .advice")
 
 
-def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, monkeypatch):
+@pytest.fixture
+def endless_search(monkeypatch):
+    """Makes each search run until its connection is closed, and returns the event of that."""
     ended = threading.Event()
 
     def search_forever(*_):
@@ -209,13 +215,134 @@ def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, monke
             ended.set()
 
     monkeypatch.setattr(Site, "search", search_forever)
+    return ended
+
+
+def test_a_search_shows_its_progress_until_it_is_cancelled(page, failover, endless_search):
     page.goto(f"{failover}#path=")
     expect_step(page, 0)
     page.click("#find")
     expect(page.locator("#outcome")).to_have_text("Searching: 1,234 states, none within 5 steps")
     page.click("#cancel")
     expect(page.locator("#outcome")).to_have_text("The search was cancelled.")
-    assert ended.wait(TIMEOUT_S)
+    assert endless_search.wait(TIMEOUT_S)
+
+
+def test_searching_and_saving_say_that_the_server_has_stopped(page, endless_search, monkeypatch):
+    connections = []
+    monkeypatch.setattr(PageServer, "verify_request", lambda _, connection, __: connections.append(connection) or True)
+    with serve(load("failover")) as server:
+        page.goto(f"{server.url}#path=")
+        expect_step(page, 0)
+        page.click("#find")
+        expect(page.locator("#outcome")).to_contain_text("Searching: 1,234 states")
+    for connection in connections:  # The exit of the process would close them.
+        with suppress(OSError):
+            connection.shutdown(socket.SHUT_RDWR)
+    expect(page.locator("#outcome.is-bad")).to_contain_text("kubeproof does not respond")
+    assert not page.is_visible("#cancel")
+    page.click("#save")
+    expect(page.locator("#error")).to_contain_text("The path was not saved. kubeproof does not respond")
+    assert endless_search.wait(TIMEOUT_S)
+
+
+def test_a_double_click_takes_one_step_but_moves_twice_along_the_path(page, failover):
+    page.goto(f"{failover}#path=")
+    expect_step(page, 0)
+    take(page, "creates pod")
+    after_one_click = page.url
+    page.locator(".choice").first.hover()
+    page.mouse.down(click_count=2)
+    page.mouse.up(click_count=2)
+    assert page.evaluate("location.href") == after_one_click
+    take(page, "binds pod")
+    page.click("#back")
+    expect_step(page, 1)
+    page.mouse.down(click_count=2)
+    page.mouse.up(click_count=2)
+    expect_step(page, 0)
+
+
+def test_entered_limits_stay_after_a_step_until_the_user_starts_again(page, failover):
+    page.goto(f"{failover}#path=")
+    expect_step(page, 0)
+    page.click("#bounds summary")
+    page.fill("#budgets [name=delays]", "2")
+    take(page, "scheduler-1 crashes")
+    assert "faults=0 delays=2" in page.inner_text("#bounds summary")
+    page.select_option("#goal", "more_pods")
+    page.fill("#budgets [name=deletions]", "0")
+    page.click("#find")
+    expect(page.locator("#outcome")).to_contain_text("faults=0 delays=2")
+    page.click("#home")
+    page.click("text=Start stepping")
+    expect_step(page, 0)
+    assert "faults=1 delays=1" in page.inner_text("#bounds summary")
+
+
+def test_wrong_settings_are_explained_in_their_form_and_going_back_keeps_the_workload(page, failover):
+    page.goto(failover)
+    page.check("#settings [value=job]")
+    page.click("text=Sizes and options")
+    for nodes, replicas, problem in ("0", "1", "size.nodes: expected 1 to"), ("1", "2", "at most the number of nodes"):
+        page.fill("#settings [name=nodes]", nodes)
+        page.fill("#settings [name=replicas]", replicas)
+        page.click("text=Start stepping")
+        expect(page.locator("#settings-error")).to_contain_text(problem)
+        expect(page.locator("#settings-error")).to_be_in_viewport()
+    page.fill("#settings [name=nodes]", "2")
+    page.click("text=Start stepping")
+    expect_step(page, 0)
+    assert "workload job" in page.inner_text("#title")
+    page.go_back()
+    expect(page.locator("#start")).to_be_visible()
+    assert page.is_checked("#settings [value=job]")
+    assert not page.is_visible("#settings-error")
+
+
+def test_the_keys_work_after_a_search_and_its_outcome_ends_with_its_goal(page, failover):
+    page.goto(f"{failover}#set=fault=pause&path=")
+    expect_step(page, 0)
+    for key in "f", "ArrowDown", "Enter":
+        page.keyboard.press(key)
+    expect_step(page, 1)
+    assert page.inner_text("#outcome").startswith("reached in 1 step")
+    expect(page.locator("#find")).to_be_focused()
+    for key in "f", "ArrowUp":
+        page.keyboard.press(key)
+    assert (page.input_value("#goal"), page.inner_text("#outcome")) == ("more_pods", "")
+    for key in "Escape", "ArrowLeft":
+        page.keyboard.press(key)
+    expect_step(page, 0)
+
+
+def test_another_goal_cancels_the_search_for_the_former_one(page, failover, endless_search):
+    page.goto(f"{failover}#path=")
+    expect_step(page, 0)
+    page.click("#find")
+    expect(page.locator("#outcome")).to_contain_text("Searching: 1,234 states")
+    page.select_option("#goal", "two_leaders")
+    assert endless_search.wait(TIMEOUT_S)
+    assert page.inner_text("#outcome") == ""
+
+
+def test_the_start_button_is_in_the_window_and_covers_no_setting(page, failover):
+    page.goto(failover)
+    button = page.locator("text=Start stepping")
+    expect(button).to_be_in_viewport(ratio=1)
+    fields = page.locator("#fields").bounding_box()
+    assert fields["y"] + fields["height"] <= button.bounding_box()["y"]
+
+
+def test_on_a_phone_the_result_of_a_step_is_in_the_window(page, failover):
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.goto(f"{failover}#path=")
+    expect_step(page, 0)
+    for words in "creates pod", "scheduler-1 is paused":
+        take(page, words)
+        expect(page.locator(".last-step")).to_be_in_viewport(ratio=1)
+        expect(page.locator("#choices")).to_be_in_viewport()
+    expect(page.locator(".reached b")).to_be_in_viewport(ratio=1)
 
 
 def test_a_bad_address_is_explained(page, failover):
@@ -289,7 +416,6 @@ def test_the_page_follows_the_scheme_and_fits_the_window(page, failover, scheme,
         if link != "#home":
             expect_step(page, 9)
             expect(page.locator(".view")).to_be_visible()
-    page.set_viewport_size({"width": 1280, "height": 800})
 
 
 def test_a_member_is_replaced_by_hand_between_faults(page, failover, tmp_path):
