@@ -2,7 +2,8 @@
 
 It times each default event for a Deployment and a StatefulSet of 100 replicas, with and without a spread constraint and a
 budget, and drain and zone loss for a dump with 100 nodes and 300 workloads. Then it times a rollout of three replicas
-without an invariant, and with each of several about a status. `--only` chooses one of these parts.
+without an invariant, and with each of several about a status. Last, it runs the whole command for a drain on dumps of 20, 200
+and 2,000 nodes, and prints how the time grows. `--only` chooses one of these parts.
 
 Arguments are rendered charts, each of which gets all default events, on the nodes that are invented for it and on 48.
 """
@@ -10,10 +11,16 @@ Arguments are rendered charts, each of which gets all default events, on the nod
 from __future__ import annotations
 
 import argparse
+import json
+import os
+import subprocess
+import sys
+import tempfile
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import product
+from pathlib import Path
 from random import Random
 
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
@@ -26,7 +33,9 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 
-NODES, WORKLOADS = 100, 300
+NODES, WORKLOADS_PER_NODE = 100, 3
+STARTUP_NODES = 6
+GROWING_NODES = (20, 200, 2000)
 REPLICAS = 100
 REPETITIONS = 5
 ABOUT_STATUSES = (
@@ -38,17 +47,18 @@ ABOUT_STATUSES = (
 )
 
 
-def dump() -> Iterator[Json]:
+def dump(nodes: int) -> Iterator[Json]:
     """A cluster whose processors are about a third requested, with the pods of each workload on different nodes."""
     random = Random(0)
-    yield from b.nodes(NODES, cpu=32)
+    yield from b.nodes(nodes, cpu=32)
     agent = b.workload("agent", 1, "DaemonSet", cpu=1)
-    yield from [agent, *[b.running(agent, f"agent-{node}", f"n{node}") for node in range(NODES)]]
-    for number in range(WORKLOADS - 1):
-        name, replicas, first = f"app-{number}", random.choice([1, 2, 3, 3, 5]), random.randrange(NODES - 5)
+    yield from [agent, *[b.running(agent, f"agent-{node}", f"n{node}") for node in range(nodes)]]
+    for number in range(WORKLOADS_PER_NODE * nodes - 1):
+        name, replicas, first = f"app-{number}", random.choice([1, 2, 3, 3, 5]), random.randrange(nodes - 5)
         rule = random.choice([{}, {}, b.apart(name), b.spread(name, nodeTaintsPolicy="Honor")])
         owner = b.workload(name, replicas, random.choice(["Deployment"] * 4 + ["StatefulSet"]), 1, rule)
-        yield from [owner, b.service(name), *[b.budget(name, maxUnavailable=1)] * (number % 2)]
+        service = b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 80}])
+        yield from [owner, service, *[b.budget(name, maxUnavailable=1)] * (number % 2)]
         yield from [b.running(owner, f"{name}-{index}", f"n{first + index}") for index in range(replicas)]
 
 
@@ -105,7 +115,33 @@ def measure_large_workloads() -> None:
 
 def measure_dump() -> None:
     """Time a drain and the loss of a zone in a large cluster."""
-    measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
+    measure(f"a dump of {NODES} nodes and {WORKLOADS_PER_NODE * NODES} workloads", [*dump(NODES)], ["drain", "zone_loss"])
+
+
+def time_command(nodes: int) -> float:
+    """Return the processor time of the command for a drain in the dump of a cluster."""
+    items = [*dump(nodes)]
+    for number, value in enumerate(items):
+        value["metadata"] |= {"uid": str(number), "resourceVersion": "1"}
+    with tempfile.TemporaryDirectory() as folder:
+        file = Path(folder, "dump.json")
+        file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, indent=1))
+        command = [sys.executable, "-m", "kubeproof", "manifests", str(file), "--event", "drain", "--jobs", "1"]
+        before = sum(os.times()[2:4])
+        subprocess.run(command, env=os.environ | {"KUBEPROOF_NO_CACHE": "1"}, capture_output=True, check=True)
+    return sum(os.times()[2:4]) - before
+
+
+def measure_growth() -> None:
+    """Time dumps of growing size. The ratios omit the start-up, as the time and the nodes of a tiny dump."""
+    startup = min(time_command(STARTUP_NODES) for _ in range(2))
+    previous = 0.0
+    for nodes in GROWING_NODES:
+        seconds = time_command(nodes)
+        per_node = (seconds - startup) / (nodes - STARTUP_NODES)
+        growth = f", {per_node * nodes / previous:.1f} times the previous one" if previous else ""
+        print(f"the command for a drain of one of {nodes:,} nodes: {seconds:.1f} s{growth}", flush=True)
+        previous = per_node * nodes
 
 
 def measure_chart(chart: str) -> None:
@@ -117,7 +153,7 @@ def measure_chart(chart: str) -> None:
 
 def main() -> None:
     """Measure the charts, or else the chosen parts."""
-    parts = {"large": measure_large_workloads, "dump": measure_dump, "invariants": measure_invariants}
+    parts = {"large": measure_large_workloads, "dump": measure_dump, "invariants": measure_invariants, "growth": measure_growth}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("charts", nargs="*")
     parser.add_argument("--only", choices=parts)

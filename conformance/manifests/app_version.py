@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import ROLLING
@@ -89,11 +90,10 @@ class AppVersion:
     @cached_property
     def selected(self) -> dict[Ref, list[Found]]:
         """Those of these workloads that each Service and budget selects."""
+        by_labels = LabelIndex((ref, ref.namespace, labels) for ref, labels in self.pod_labels.items())
         selected = {}
         for found in (*self.list_kind("Service"), *self.list_kind("PodDisruptionBudget")):
-            selector = read_selector(found.value)
-            refs = [ref for ref, labels in self.pod_labels.items() if selector.matches(labels)]
-            selected[found.ref] = [self.by_ref[ref] for ref in refs if ref.namespace == found.ref.namespace]
+            selected[found.ref] = [self.by_ref[ref] for ref in by_labels.select(read_selector(found.value), found.ref.namespace)]
         return selected
 
     @cached_property

@@ -28,9 +28,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controlle
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
-from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
+from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
-from kubeproof.impl.scheduler.plugins.volume_matching import node_terms
 
 DOMAINS = {"node_loss": "node", "zone_loss": "zone"}
 DOMAINS_MIN = 3
@@ -46,8 +45,8 @@ def find_failures(stages: Iterable[Stage]) -> list[str]:
 def count_survivors(scope: Scope, stage: Stage, pods: int) -> int:
     """Return how many of some pods the best placement saves. Of n pods in d domains, one domain has at least ceil(n / d)."""
     for domain in find_failures([stage]):
-        domains = {_get_domain(node, domain) for node in scope.inventory.nodes} - {None}
-        pods -= ceil(pods / max(DOMAINS_MIN, len(domains)))
+        domains = scope.inventory.domains[domain]
+        pods -= ceil(pods / max(DOMAINS_MIN, len(domains) - (None in domains)))
     return pods
 
 
@@ -102,7 +101,7 @@ def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
 def _is_out_of_reach(world: World, state: State, claim: int) -> bool:
     topology = world.topology
     volume = dict(state.volumes).get(claim) or world.inventory.storage.claims[claim].object["spec"].get("volumeName", "")
-    reaching = {node["metadata"]["name"] for node in _list_reaching(world.inventory, volume)}
+    reaching = {*world.inventory.find_reaching(volume)["node"]}
     for node, name in enumerate(topology.names):
         if claim in world.hosts.all[state.nodes[node]].claims or claim in state.zones[topology.zone_of[node]]:
             reaching.add(name)
@@ -233,17 +232,8 @@ def _is_tied(inventory: Inventory, number: int, failures: Sequence[str]) -> bool
     claim = inventory.storage.claims[number]
     if claim.reach == "node" or claim.reach in failures:
         return True
-    reaching = _list_reaching(inventory, claim.object["spec"].get("volumeName", ""))
-    return any(len({_get_domain(node, domain) for node in reaching}) == 1 for domain in failures)
-
-
-def _list_reaching(inventory: Inventory, name: str) -> list[Json]:
-    """Return the nodes to which a given volume is restricted, or none if it has no node affinity."""
-    volume = inventory.storage.volumes.get(name)
-    terms = node_terms(ObjectInfo(volume)) if volume else None
-    if not terms:
-        return []
-    return [node for node in inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)]
+    reaching = inventory.find_reaching(claim.object["spec"].get("volumeName", ""))
+    return any(len(reaching[domain]) == 1 for domain in failures)
 
 
 def _get_domain(node: Json, domain: str) -> str | None:

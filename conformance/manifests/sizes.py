@@ -14,7 +14,6 @@ from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.workloads import REPLICAS_MAX, Workload
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.rollout import Rollout
 from kubeproof.impl.scheduler.plugins.spread_constraints import constraints_of
@@ -26,14 +25,9 @@ DEFAULT_UNAVAILABLE = "25%"
 def list_turning_sizes(inventory: Inventory, workload: Workload, sizes: range, known: Collection[int]) -> list[int]:
     """Return the sizes below the maximum at which a comparison comes out as for no smaller one, and no `known` one."""
     pod = inventory.samples[workload][-1]
-    nearby = [budget["spec"] for budget in inventory.budgets if budget["metadata"]["namespace"] == pod.namespace]
-    budgets = [spec for spec in nearby if selector_of(spec.get("selector")).matches(pod.labels)]
-
-    def count_domains(key: str) -> int:
-        return max(1, len({node["metadata"]["labels"].get(key) for node in inventory.nodes}))
-
-    failures = max(1, len(inventory.nodes)), count_domains(ZONE)
-    spreads = [count_domains(constraint.key) for constraint in constraints_of(pod, "DoNotSchedule")]
+    budgets = [budget["spec"] for budget in inventory.covering[workload]]
+    failures = len(inventory.nodes), inventory.domain_counts[ZONE]
+    spreads = [inventory.domain_counts[constraint.key] for constraint in constraints_of(pod, "DoNotSchedule")]
     smallest: dict[tuple[object, ...], int] = {}
     for replicas in (*known, *sizes[:-1][:REPLICAS_MAX]):
         shares = [(replicas < domains, replicas % domains == 0) for domains in spreads]

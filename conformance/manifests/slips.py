@@ -12,6 +12,7 @@ from difflib import get_close_matches
 
 from kubeproof.conformance.manifests.app_version import AppVersion, exists_everywhere
 from kubeproof.conformance.manifests.citing import Keys
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
@@ -39,6 +40,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
     for found in objects:
         if find_pod_template(found.value):
             workloads.setdefault(found.ref.namespace, []).append(found)
+    by_labels = LabelIndex((each.ref, namespace, _get_labels(each)) for namespace, own in workloads.items() for each in own)
     present = {*version.providers, *[found.ref for found in objects]}
     for found in version.objects:
         if found.is_saved:
@@ -47,7 +49,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
             if slip.origin == found.origin:  # The review has the same code for a repeated list, and then takes precedence.
                 yield _warn(found, slip.keys, slip.problem, slip.fix)._replace(code=("repeated", name))
         if found.kind.name in ("Service", "PodDisruptionBudget"):
-            yield from _check_selector(found, workloads.get(found.ref.namespace, []))
+            yield from _check_selector(found, workloads.get(found.ref.namespace, []), by_labels)
         if found.kind.name == "Service":
             yield from _check_target_ports(found, version)
         elif found.kind.name == AUTOSCALER:
@@ -58,8 +60,7 @@ def find_slips(version: AppVersion, objects: Sequence[Found], decoder: Decoder) 
     yield from _check_references(version, objects)
 
 
-def _check_selector(found: Found, workloads: Sequence[Found]) -> Iterator[Risk]:
-    pods = [*map(_get_labels, workloads)]
+def _check_selector(found: Found, workloads: Sequence[Found], by_labels: LabelIndex[Ref]) -> Iterator[Risk]:
     selector = found.value.get("spec", {}).get("selector")
     keys: Keys = ("spec", "selector", "matchLabels")
     if found.kind.name == "Service":
@@ -68,8 +69,9 @@ def _check_selector(found: Found, workloads: Sequence[Found]) -> Iterator[Risk]:
         # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
         selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
         keys = keys[:2]
-    if any(map(selector_of(selector).matches, pods)):
+    if by_labels.select(selector_of(selector), found.ref.namespace):
         return
+    pods = [*map(_get_labels, workloads)]
     wanted = (selector or {}).get("matchLabels", {})
     if found.ref.namespace == "kube-system" or any(_may_label_itself(workload, wanted) for workload in workloads):
         remark = _warn(found, keys[:2], "it selects no pod of these manifests, but may do so in the cluster", "")

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.cluster.needs import DECLARING
 from kubeproof.conformance.manifests.outcomes import (
     Counterexample,
@@ -25,9 +26,9 @@ from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
+from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.impl.apiserver.label_selectors import selector_of
 
 NO_PROBE = "no_readiness_probe"
 NO_PRE_STOP = "no_pre_stop"
@@ -43,16 +44,19 @@ FORBIDS = "makes that a violation"
 
 def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
     """Return each hazard of each workload of the latest version, with the first Service that has it."""
+    given = [value for value in inventory.problem.objects if value["kind"] in (*DECLARING, "Job", "CronJob")]
+    owners = [(value, template) for value in given if not find_controller_ref(value) and (template := find_pod_template(value))]
+    by_labels = LabelIndex(
+        (number, value["metadata"]["namespace"], get_mapping(template, "metadata", "labels"))
+        for number, (value, template) in enumerate(owners)
+    )
+    services: dict[int, list[Json]] = {}
+    for service in inventory.services:
+        for number in by_labels.select(read_selector(service), service["metadata"]["namespace"]):
+            services.setdefault(number, []).append(service)
     hazards: dict[tuple[str, Ref], Ref] = {}
-    for value in inventory.problem.objects:
-        if (
-            value["kind"] not in (*DECLARING, "Job", "CronJob")
-            or find_controller_ref(value)
-            or not (template := find_pod_template(value))
-        ):
-            continue
-        labels = (template.get("metadata") or {}).get("labels") or {}
-        for service in find_selecting(inventory.services, value["metadata"]["namespace"], labels):
+    for number, (value, template) in enumerate(owners):
+        for service in services.get(number, ()):
             for name in find_pod_hazards(value["kind"], template["spec"], service):
                 hazards.setdefault((name, make_ref(value)), make_ref(service))
     return hazards
@@ -61,7 +65,7 @@ def find_hazards(inventory: Inventory) -> dict[tuple[str, Ref], Ref]:
 def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
     """Return a note for each hazard that is not forbidden, and for each StatefulSet whose budget lacks a probe to rely on."""
     hazards = find_hazards(inventory)
-    unguarded = [*_list_unguarded(inventory)]
+    unguarded = dict.fromkeys(_list_unguarded(inventory))
     notes = [Note(ref, f"{ref} has no readiness probe, so {UNGUARDED}") for ref in unguarded if (NO_PROBE, ref) not in hazards]
     for name, ref in hazards:
         if name not in inventory.problem.forbidden:
@@ -74,15 +78,13 @@ def note_hazards(inventory: Inventory) -> tuple[Note, ...]:
 def _list_unguarded(inventory: Inventory) -> Iterator[Ref]:
     """Yield the StatefulSets with a budget and several pods, each of which is ready as soon as its containers run."""
     for workload in inventory.workloads:
-        if workload.ref.kind != "StatefulSet" or workload.is_load:
+        if workload.ref.kind != "StatefulSet" or workload.is_load or not inventory.covering[workload]:
             continue
         pod = inventory.samples[workload][-1]
         size = workload.limits[1] if workload.limits else workload.versions[-1]["spec"]["replicas"]
         containers = [*pod.spec["containers"], *(pod.spec.get("initContainers") or ())]
         if size > 1 and not pod.spec.get("readinessGates") and not any(map(_has_probe, containers)):
-            budgets = [each["spec"] for each in inventory.budgets if each["metadata"]["namespace"] == pod.namespace]
-            if any(selector_of(spec.get("selector")).matches(pod.labels) for spec in budgets):
-                yield workload.ref
+            yield workload.ref
 
 
 def _has_probe(container: Json) -> bool:

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome, Violation
 from kubeproof.conformance.manifests.traffic import build_static_counterexample
@@ -23,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.apiserver.selectors import Selector
 from kubeproof.impl.controllers.services import target_port
 from kubeproof.impl.scheduler.framework import PodInfo
 
@@ -75,11 +75,17 @@ def check_wiring(inventory: Inventory) -> Iterator[Check]:
     """Yield a check for each autoscaler and each Service with named target ports, unless its pods are not in the input."""
     workloads = [workload for workload in inventory.workloads if workload.updated and not workload.is_recurring]
     pods = {workload.ref: inventory.samples[workload][-1] for workload in workloads}
+    by_labels = LabelIndex((ref, ref.namespace, pod.labels) for ref, pod in pods.items())
     autoscalers = inventory.list_kind("HorizontalPodAutoscaler")
     selectors = {workload.ref: workload.versions[-1]["spec"].get("selector") for workload in workloads}
     targets = {make_ref(value): find_scale_target(value) for value in autoscalers}
     # An autoscaler counts pods by their labels, and not by their owners.
-    counted = {ref: {*_select(selector_of(selectors.get(target)), ref.namespace, pods)} for ref, target in targets.items()}
+    counted = {ref: by_labels.select(selector_of(selectors.get(target)), ref.namespace) for ref, target in targets.items()}
+    counters: dict[Ref, list[Ref]] = {}
+    for ref, selected in counted.items():
+        for workload in selected:
+            counters.setdefault(workload, []).append(ref)
+    positions = {ref: position for position, ref in enumerate(counted)}
     missing = {entry.user: entry for entry in inventory.problem.change.missing}
     for autoscaler in autoscalers:
         ref = make_ref(autoscaler)
@@ -87,18 +93,16 @@ def check_wiring(inventory: Inventory) -> Iterator[Check]:
         if ref in missing:
             yield Check(AUTOSCALERS_ACTIVE, ref, (), Defect(f"scales nothing: {missing[ref].message}", missing[ref].advice))
         elif target in pods:
-            rivals = [other for other, selected in counted.items() if other != ref and selected & counted[ref]]
+            rivals = sorted(
+                {other for workload in counted[ref] for other in counters[workload]} - {ref}, key=positions.__getitem__
+            )
             if all(ref < rival for rival in rivals):  # The first one reports for all.
                 defects = _find_autoscaler_defects(autoscaler, pods[target], rivals)
                 yield Check(AUTOSCALERS_ACTIVE, ref, (target,), next(defects, None))
                 if inventory.problem.tells_causes:
                     yield from [Check(AUTOSCALERS_ACTIVE, ref, (target,), defect) for defect in defects]
     for service in inventory.services:
-        yield from _check_ports(service, pods)
-
-
-def _select(selector: Selector, namespace: str, pods: dict[Ref, PodInfo]) -> list[Ref]:
-    return [ref for ref, pod in pods.items() if ref.namespace == namespace and selector.matches(pod.labels)]
+        yield from _check_ports(service, pods, by_labels)
 
 
 def _find_autoscaler_defects(autoscaler: Json, pod: PodInfo, rivals: Sequence[Ref]) -> Iterator[Defect]:
@@ -142,14 +146,14 @@ def _find_metric_defects(source: Json, target: Ref, pod: PodInfo) -> Iterator[De
             yield Defect(problem, advice, ("requests", resource))
 
 
-def _check_ports(service: Json, pods: dict[Ref, PodInfo]) -> Iterator[Check]:
+def _check_ports(service: Json, pods: dict[Ref, PodInfo], by_labels: LabelIndex[Ref]) -> Iterator[Check]:
     """Yield whether any port of a Service has endpoints. One of several may be that of an injected sidecar: see `fields`."""
     ports = [{"protocol": "TCP"} | port for port in service["spec"].get("ports") or ()]
     names = [port.get("targetPort") for port in ports]
     # Clients of a headless Service connect to the pods' addresses, whatever its ports.
     if service["spec"].get("clusterIP") == "None" or not names or not all(isinstance(name, str) for name in names):
         return
-    selected = tuple(_select(read_selector(service), make_ref(service).namespace, pods))
+    selected = tuple(by_labels.select(read_selector(service), make_ref(service).namespace))
     if any(target_port(port, dict(pods[ref].object)) for ref in selected for port in ports):
         yield Check(PORTS_SERVED, make_ref(service), selected, None)
     elif selected:

@@ -9,13 +9,14 @@ them.
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Generator, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.manifests.state import LONG_AGO, NOW, BudgetStatus
+from kubeproof.conformance.manifests.state import LONG_AGO, NOW, BudgetStatus, Memo
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
@@ -63,6 +64,7 @@ STORED = (
 CREATED = 201
 CONFLICT = 409
 SUBJECT = "evicted"
+STAND_IN_BUDGET = "stand-in-"
 CHECK_EVERY = 100
 
 
@@ -98,6 +100,8 @@ class Api:
         if admissions is not None:
             key = repr([release, minor, [given for given in objects if given["kind"] in STORED]])
             self._responses = admissions.setdefault(key, self._responses)
+        self.namespaces = Memo(self._read_namespace)
+        """The Namespaces as the server stores them, by their names."""
         self.quotas: dict[str, list[Json]] = {}
         for kind in STORED:
             for value in [given for given in objects if given["kind"] == kind]:
@@ -112,9 +116,9 @@ class Api:
             self._limits.check()
         return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request, webhooks)
 
-    def list_namespaces(self) -> list[Json]:
-        """Return all namespaces that have been created so far."""
-        return [*self.handle(get(NAMESPACES.everywhere)).body["items"]]
+    def _read_namespace(self, name: str) -> Json:
+        self._prepare(name, "default")
+        return self.handle(get(NAMESPACES.path("", name))).body
 
     def apply_defaults(self, value: Json) -> Json:
         """Return an object as the server would store it. Raises InvalidInput."""
@@ -211,28 +215,36 @@ def try_eviction(
     pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]], release: Release
 ) -> tuple[str, tuple[BudgetStatus, ...]]:
     """Return why the eviction of a pod is rejected, or "", and the statuses of its budgets afterwards."""
-    keys = {term.key for budget, _ in budgets for term in selector_of(budget["spec"].get("selector")).requirements}
-    labels = {key: text for key, text in (pod["metadata"].get("labels") or {}).items() if key in keys}
+    # The request has no names or labels, so that similar workloads share its response.
+    labels = pod["metadata"].get("labels") or {}
+    specs = []
+    for budget, _ in budgets:
+        is_selected = selector_of(budget["spec"].get("selector")).matches(labels)
+        specs.append(budget["spec"] | {"selector": {} if is_selected else None})
     # An eviction reads no more of a status. With a `qosClass`, the server would reject that of a stand-in without resources.
     ready = [{"type": "Ready", "status": each["status"]} for each in pod["status"]["conditions"] if each["type"] == "Ready"]
     status = {"phase": pod["status"]["phase"], "conditions": ready}
-    return _evict_stand_in(json.dumps([pod["metadata"]["namespace"], labels, status, budgets]), release)
+    rejection, after = _evict_stand_in(json.dumps([status, specs]), tuple([before for _, before in budgets]), release)
+    return re.sub(rf"{STAND_IN_BUDGET}(\d+)", lambda match: budgets[int(match[1])][0]["metadata"]["name"], rejection), after
 
 
 @lru_cache(1024)
-def _evict_stand_in(request_as_json: str, release: Release) -> tuple[str, tuple[BudgetStatus, ...]]:
+def _evict_stand_in(
+    objects_as_json: str, statuses: tuple[BudgetStatus, ...], release: Release
+) -> tuple[str, tuple[BudgetStatus, ...]]:
     """A server of its own has no admission that could reject the stand-in, but takes as long to start as a hundred steps."""
-    namespace, labels, pod_status, budgets = json.loads(request_as_json)
+    pod_status, specs = json.loads(objects_as_json)
+    namespace = "default"
+    names = [f"{STAND_IN_BUDGET}{number}" for number in range(len(specs))]
     api = Api((), release=release)
-    paths = [POD_DISRUPTION_BUDGETS.path(*key_of(budget)) for budget, _ in budgets]
-    body = {"metadata": {"name": SUBJECT, "labels": labels}}
-    body["spec"] = {"containers": [{"name": "main", "image": "any"}]}
+    paths = [POD_DISRUPTION_BUDGETS.path(namespace, name) for name in names]
+    body = {"metadata": {"name": SUBJECT}, "spec": {"containers": [{"name": "main", "image": "any"}]}}
     api.admit(namespace, body)
     api.handle(create(PODS.path(namespace), body))
     api.handle(merge(f"{PODS.path(namespace, SUBJECT)}/status", {"status": pod_status}))
-    for path, (budget, status) in zip(paths, budgets, strict=True):
-        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), strip_server_fields(budget)))
-        api.handle(merge(f"{path}/status", {"status": encode_budget_status(BudgetStatus(*status))}))
+    for name, path, spec, status in zip(names, paths, specs, statuses, strict=True):
+        api.handle(create(POD_DISRUPTION_BUDGETS.path(namespace), {"metadata": {"name": name}, "spec": spec}))
+        api.handle(merge(f"{path}/status", {"status": encode_budget_status(status)}))
     request = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": SUBJECT}}
     response = api.handle(create(f"{PODS.path(namespace, SUBJECT)}/eviction", request))
     causes = (response.body.get("details") or {}).get("causes") or [response.body]

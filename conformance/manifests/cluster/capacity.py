@@ -6,13 +6,16 @@ event does not move are *load*, and are simply subtracted from their nodes. The 
 A counting argument limits what rivals can do. The *weight* of a pod is the largest share of a node that it requests of any
 resource. The *cost* of a node is the weight that rivals must put there to keep a pod of the group off it. If the costs of some
 nodes add up to more than the weight of all rivals, they cannot all be full. `world/crowding.py` applies this during the search.
+
+What all workloads take during an event is added up once. Each group then subtracts its own part.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
-from itertools import accumulate
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from fractions import Fraction
+from itertools import accumulate, islice
 from math import ceil
 
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
@@ -61,6 +64,15 @@ class Demand:
         """The weight of a request, given the names of the resources that count."""
         self.motion: Memo[tuple[Stage, ...], dict[Workload, tuple[bool, int]]] = Memo(self._classify_workloads)
         """For an event and each workload: whether its existing pods are load, and how many rivals it may have."""
+        self.usage: Memo[tuple[Stage, ...], Usage] = Memo(lambda stages: Usage(self, self.placed, stages))
+        """What all workloads take during an event."""
+        self.free: Memo[tuple[tuple[Stage, ...], str], dict[str, int]] = Memo(self._subtract_load)
+        """For an event and a resource: how much of it each node has left after the load of all workloads."""
+
+    def _subtract_load(self, key: tuple[tuple[Stage, ...], str]) -> dict[str, int]:
+        stages, resource = key
+        load = self.usage[stages].load[resource]
+        return {node: amounts.get(resource, 0) - load[node] for node, amounts in self.offered.items()}
 
     def _compute_weight(self, key: tuple[Request, tuple[str, ...]]) -> float:
         request, names = key
@@ -78,49 +90,123 @@ class Demand:
         return motion
 
 
+class Usage:
+    """What some workloads take of the nodes during an event. Weights are exact here, since they are subtracted."""
+
+    def __init__(self, demand: Demand, workloads: Iterable[Workload], stages: tuple[Stage, ...]) -> None:
+        self._demand = demand
+        self.faults = [event for stage in stages for event in stage.events if event in FAULTS]
+        self.priorities: Counter[int] = Counter()
+        self.load: defaultdict[str, Counter[str]] = defaultdict(Counter)
+        """For each resource, what the load takes of each node."""
+        self.reserved: Counter[str] = Counter()
+        """What DaemonSets may take on every node."""
+        self._rivals: Counter[Request] = Counter()
+        self._displaced: list[tuple[str, Request]] = []
+        """The load that a drain or a failure would turn into rivals, each pod with its node."""
+        for workload in workloads:
+            if not workload.is_transient:  # A transient pod returns what it takes, so it can only delay others.
+                self._add(workload, *demand.motion[stages][workload])
+        self.movable = _add_up([*self._rivals.items(), *[(request, 1) for _, request in self._displaced]])
+        """What the rivals and the displaced pods request together."""
+        self.rival_weight: Memo[tuple[str, ...], Fraction] = Memo(self._weigh_rivals)
+        """The weight of the rivals, given the names of the resources that count."""
+        self.domains: Memo[tuple[bool, tuple[str, ...]], dict[str, Fraction]] = Memo(self._weigh_domains)
+        """The weight that is displaced from each zone, or else from each node, with the heaviest first."""
+
+    def _add(self, workload: Workload, is_load: bool, count: int) -> None:
+        self.priorities.update(self._demand.priorities[workload])
+        request = self._demand.requests[workload]
+        if workload.ref.kind == "DaemonSet":
+            self.reserved.update(_add_up([(request, count)]))
+        else:
+            self._rivals[request] += count
+        if not is_load:
+            return
+        for node, taken in self._demand.placed[workload]:
+            for name, amount in taken:
+                self.load[name][node] += amount
+            if self.faults and workload.ref.kind != "DaemonSet" and (workload.ref.kind != "Pod" or workload.is_load):
+                self._displaced.append((node, taken))
+
+    def _weigh_rivals(self, names: tuple[str, ...]) -> Fraction:
+        return sum([count * Fraction(self._demand.weights[rival, names]) for rival, count in self._rivals.items()], Fraction())
+
+    def _weigh_domains(self, key: tuple[bool, tuple[str, ...]]) -> dict[str, Fraction]:
+        is_by_zone, names = key
+        weights: defaultdict[str, Fraction] = defaultdict(Fraction)
+        for node, taken in self._displaced:
+            weights[self._demand.zones[node] if is_by_zone else node] += Fraction(self._demand.weights[taken, names])
+        return dict(sorted(weights.items(), key=lambda item: -item[1]))
+
+
+def _add_up(pods: Iterable[tuple[Request, int]]) -> Counter[str]:
+    """Return what so many pods with each request take together."""
+    total: Counter[str] = Counter()
+    for request, count in pods:
+        for name, amount in request:
+            total[name] += amount * count
+    return total
+
+
 class Capacity:
     """What the other workloads leave to a group during an event."""
 
     def __init__(self, demand: Demand, own: Collection[Workload], stages: tuple[Stage, ...]) -> None:
         self._demand = demand
-        self._faults = [event for stage in stages for event in stage.events if event in FAULTS]
-        self.free = {node: dict(amounts) for node, amounts in demand.offered.items()}
-        """The resources of each node that remain after the load."""
+        self._stages = stages
+        self._all = demand.usage[stages]
+        self._own = Usage(demand, own, stages)
+        self.free: Memo[str, dict[str, int]] = Memo(self._return_own_load)
+        """For each resource, how much of it each node has left after the load."""
         self.own_request = take_largest([demand.requests[member] for member in own])
         distinct_requests = {demand.requests[member] for member in own}
         self.has_equal_requests = len(distinct_requests) == 1 and all(len(member.versions) == 1 for member in own)
-        self._rivals: Counter[Request] = Counter()
-        self._reserved: Counter[str] = Counter()
-        """What DaemonSets may take on every node."""
-        self._displaced: list[tuple[str, Request]] = []
-        """The load that a drain or a failure would turn into rivals, each pod with its node."""
-        members = set(own)
-        # A transient pod returns what it takes, so it can only delay others.
-        others = [other for other in demand.placed if other not in members and not other.is_transient]
-        self._lowest_priority = min([priority for other in others for priority in demand.priorities[other]], default=None)
-        for workload in others:
-            self._add(workload, *demand.motion[stages][workload])
-        self.is_ample = self._fits_everywhere([(demand.requests[member], member.count_peak_pods(stages)) for member in own])
+        # The difference of Counters has only the entries that are positive.
+        self._reserved = self._all.reserved - self._own.reserved
+        self._lowest_priority = min(self._all.priorities - self._own.priorities, default=None)
+        contested = self._reserved + (self._all.movable - self._own.movable)
+        needed = contested + _add_up([(demand.requests[member], member.count_peak_pods(stages)) for member in own])
+        least = {name: min(self.free[name].values()) for name, _ in self.own_request}
+        self.is_ample = all(amount >= needed[name] for name, amount in least.items())
         """Whether each node can take all pods of the group together with all rivals. Then capacity decides nothing."""
-        # The unary plus drops the entries of a Counter that are zero.
-        self.has_rivals = not self.is_ample and bool(+self._rivals or +self._reserved or (self._displaced and self._faults))
+        self.fewest_slots = max(0, min([least[name] // amount for name, amount in self.own_request], default=0))
+        """How many pods of the group fit on the fullest node if all have the largest request."""
+        self.has_rivals = not self.is_ample and bool(contested)
         self.rival_weight: Memo[Request, float] = Memo(self._weigh_rivals)
         """The weight of all rivals against a request."""
-        self.cost: Memo[tuple[str, Request], float] = Memo(self._compute_cost)
-        """The cost of a node that has no pods of the group, for a request."""
 
-    def count_slots(self, node: str) -> int:
-        """Return how many pods of the group fit on a node if all have the largest request."""
-        return max(0, min(self.free[node].get(name, 0) // amount for name, amount in self.own_request))
+    def get_allocatable(self, node: str) -> dict[str, int]:
+        """Return how much a node has left of each resource that it offers."""
+        return {name: max(0, self.free[name][node]) for name in self._demand.offered[node]}
 
-    def count_sure_slots(self, nodes: Iterable[str], *, is_one_per_node: bool) -> int:
+    def list_slots(self, nodes: Collection[str]) -> list[int]:
+        """Return how many pods of the group fit on each node if all have the largest request."""
+        by_resource = [
+            [free // amount if free > 0 else 0 for free in self._list_free(name, nodes)] for name, amount in self.own_request
+        ]
+        return [*map(min, zip(*by_resource, strict=True))]
+
+    def list_costs(self, nodes: Collection[str], request: Request) -> list[float]:
+        """Return the sorted costs for a request of nodes that have no pods of the group."""
+        by_resource = []
+        for name, amount in request:
+            too_little, scale = self._reserved[name] + amount - 1, self._demand.scale.get(name) or 1
+            by_resource.append([(free - too_little) / scale if free > too_little else 0 for free in self._list_free(name, nodes)])
+        return sorted(map(min, zip(*by_resource, strict=True)))
+
+    def count_sure_slots(self, nodes: Collection[str], *, is_one_per_node: bool) -> int:
         """Return how many pods of the group some nodes take together, wherever the rivals are."""
         request = self.own_request
-        costs = sorted([max(0, self.cost[node, request]) * (1 - ROUNDING) for node in nodes])
+        costs = [cost * (1 - ROUNDING) for cost in self.list_costs(nodes, request)]
         rivals = self.rival_weight[request]
         if is_one_per_node:
             return sum(total > rivals for total in accumulate(costs))
         return max(0, ceil((sum(costs) - rivals) / self.weigh([request], request)))
+
+    def are_equal(self, nodes: Collection[str]) -> bool:
+        """Return whether some nodes have the same amount left of each resource that the group requests."""
+        return all(len({*self._list_free(name, nodes)}) <= 1 for name, _ in self.own_request)
 
     def weigh(self, pods: Iterable[Request], request: Request) -> float:
         """Return the total weight of some pods, counting only the resources that `request` needs."""
@@ -131,47 +217,21 @@ class Capacity:
         """Whether a pod may preempt pods outside the group."""
         return self._lowest_priority is not None and priority > self._lowest_priority
 
-    def _add(self, workload: Workload, is_load: bool, count: int) -> None:
-        request = self._demand.requests[workload]
-        if workload.ref.kind == "DaemonSet":
-            self._reserved.update({name: amount * count for name, amount in request})
-        else:
-            self._rivals[request] += count
-        if not is_load:
-            return
-        for node, taken in self._demand.placed[workload]:
-            free = self.free[node]
-            for name, amount in taken:
-                free[name] = free.get(name, 0) - amount
-            if workload.ref.kind != "DaemonSet" and (workload.ref.kind != "Pod" or workload.is_load):
-                self._displaced.append((node, taken))
+    def _list_free(self, resource: str, nodes: Iterable[str]) -> Iterator[int]:
+        return map(self.free[resource].__getitem__, nodes)
 
-    def _fits_everywhere(self, own: Sequence[tuple[Request, int]]) -> bool:
-        needed = self._reserved.copy()
-        pods = [*own, *self._rivals.items()]
-        if self._faults:
-            pods += [(request, 1) for _, request in self._displaced]
-        for request, count in pods:
-            for name, amount in request:
-                needed[name] += amount * count
-        return all(free.get(name, 0) >= needed[name] for free in self.free.values() for name, _ in self.own_request)
+    def _return_own_load(self, resource: str) -> dict[str, int]:
+        free = self._demand.free[self._stages, resource]
+        return free | {node: free[node] + amount for node, amount in self._own.load[resource].items()}
 
     def _weigh_rivals(self, request: Request) -> float:
         """Return the weight of all rivals. Each fault adds the load of the heaviest node or zone, which it may displace."""
-        by_node: dict[str, list[Request]] = {}
-        by_zone: dict[str, list[Request]] = {}
-        if self._faults:
-            for node, taken in self._displaced:
-                by_node.setdefault(node, []).append(taken)
-                by_zone.setdefault(self._demand.zones[node], []).append(taken)
-        displaced = [self._weigh_heaviest(by_zone if fault == "zone_loss" else by_node, request) for fault in self._faults]
-        return sum(displaced) + sum(count * self.weigh([rival], request) for rival, count in self._rivals.items())
+        names = tuple([name for name, _ in request])
+        displaced = [self._weigh_heaviest(names, is_by_zone=fault == "zone_loss") for fault in self._all.faults]
+        return float(sum(displaced) + self._all.rival_weight[names] - self._own.rival_weight[names])
 
-    def _weigh_heaviest(self, domains: Mapping[str, Sequence[Request]], request: Request) -> float:
-        return max([self.weigh(pods, request) for pods in domains.values()], default=0)
-
-    def _compute_cost(self, key: tuple[str, Request]) -> float:
-        node, request = key
-        free = self.free[node]
-        scale = self._demand.scale
-        return min((free.get(name, 0) - self._reserved[name] - amount + 1) / (scale.get(name) or 1) for name, amount in request)
+    def _weigh_heaviest(self, names: tuple[str, ...], *, is_by_zone: bool) -> Fraction:
+        own = self._own.domains[is_by_zone, names]
+        # The domains that follow weigh no more than the first one in which the group has no pod.
+        heaviest = islice(self._all.domains[is_by_zone, names].items(), len(own) + 1)
+        return max([weight - own.get(domain, 0) for domain, weight in heaviest], default=Fraction())

@@ -52,13 +52,14 @@ class Dependencies:
     def complete(self, groups: Sequence[tuple[Workload, ...]]) -> list[tuple[Workload, ...]]:
         """Return the groups, each with those that it depends on, directly or not."""
         group_of = {workload: group for group in groups for workload in group}
+        numbers = {workload: number for number, workload in enumerate(self._inventory.workloads)}
         completed = []
         for group in groups:
             members = {*group}
             while missing := self._find_providers(members) - members:
                 members.update(*[group_of.get(provider, (provider,)) for provider in missing])
             is_alone = len(members) == len(group)
-            completed.append(group if is_alone else tuple([member for member in self._inventory.workloads if member in members]))
+            completed.append(group if is_alone else tuple(sorted(members, key=numbers.__getitem__)))
         return [*dict.fromkeys(completed)]
 
     def _find_providers(self, workloads: set[Workload]) -> set[Workload]:

@@ -43,8 +43,8 @@ from kubeproof.impl.scheduler.plugins.spread_constraints import constraints_of
 GENERATED = (HASH, REVISION_LABEL, GENERATION_LABEL, NAME_LABEL, ORDINAL_LABEL, INDEX)
 """Labels that controllers add to pods. A selector may match whatever it requires of them."""
 DISKS = ("gcePersistentDisk", "awsElasticBlockStore", "iscsi", "rbd")
-Selections = Iterator[tuple[Selector, Iterable[str]]]
-"""Selectors of pods, each with its namespaces."""
+Selections = Iterator[tuple[Selector, Iterable[str | None]]]
+"""Selectors of pods, each with its namespaces. None stands for all of them."""
 
 
 class Group(NamedTuple):
@@ -67,6 +67,21 @@ class Group(NamedTuple):
     """Whether a budget may select the pods of several workloads."""
 
 
+class Links[Subject]:
+    """Lists of workloads, each with what relates them, which can be looked up by any member."""
+
+    def __init__(self, links: Iterable[tuple[Subject, list[Workload]]]) -> None:
+        self.all = [*links]
+        self._numbers: dict[Ref, list[int]] = {}
+        for number, (_, members) in enumerate(self.all):
+            for member in members:
+                self._numbers.setdefault(member.ref, []).append(number)
+
+    def find(self, refs: Iterable[Ref]) -> list[tuple[Subject, list[Workload]]]:
+        """Return the links that include any of some workloads, in their order."""
+        return [self.all[number] for number in sorted({number for ref in refs for number in self._numbers.get(ref, ())})]
+
+
 class Relations:
     """The links between the workloads of an inventory. A link is a list of workloads that must be in one group."""
 
@@ -75,27 +90,29 @@ class Relations:
         self._by_namespace: dict[str, list[Workload]] = {}
         for workload in inventory.workloads:
             self._by_namespace.setdefault(workload.ref.namespace, []).append(workload)
-        self._services = [(service, self._select_for_service(service)) for service in inventory.services]
+        self._services = Links((service, self._select_for_service(service)) for service in inventory.services)
         self._backends = {
             make_ref(service): [workload for workload in selected if not inventory.is_portless(service, workload)]
-            for service, selected in self._services
+            for service, selected in self._services.all
         }
-        self._budgets = [(budget, self._select_for_budget(budget)) for budget in inventory.budgets]
-        self._links = self._find_links()
+        self._budgets = Links((budget, self._select_for_budget(budget)) for budget in inventory.budgets)
+        self._links = Links(enumerate(self._find_links()))
         self.dependencies = Dependencies(inventory, self.find_backends())
         self.limited = cache(self._find_limited_namespaces)
 
     def partition(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
         """Return the smallest sets of workloads that depend on no others, in the order of the input."""
         workloads = [workload for workload in self._inventory.workloads if workload.takes_part(stages)]
-        return self.dependencies.complete(self.split(workloads, stages, [covered for _, covered in self._budgets]))
+        return self.dependencies.complete(self.split(workloads, stages, [covered for _, covered in self._budgets.all]))
 
     def split(
         self, workloads: Sequence[Workload], stages: tuple[Stage, ...], links: Sequence[list[Workload]] = ()
     ) -> list[tuple[Workload, ...]]:
         """Return the sets of some workloads that placement, quotas or further `links` connect."""
         joined = {workload: [workload] for workload in workloads}
-        for linked in (*self._links, *links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
+        placement = [linked for _, linked in self._links.find([workload.ref for workload in workloads])]
+        limited = self.limited(stages) & {workload.ref.namespace for workload in workloads}
+        for linked in (*placement, *links, *[self._by_namespace[namespace] for namespace in sorted(limited)]):
             link = [member for member in linked if member in joined]
             if all(member.is_load for member in link):
                 continue
@@ -113,17 +130,18 @@ class Relations:
     def build_group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
         """Return the `Group` of some workloads, with the Services, budgets and webhooks that concern them."""
         own = {workload for workload in workloads if not workload.is_load}
-        services = tuple([service for service, selected in self._services if not own.isdisjoint(selected)])
-        budgets = tuple([budget for budget, selected in self._budgets if not own.isdisjoint(selected)])
+        refs = [workload.ref for workload in own]
+        services = tuple([service for service, _ in self._services.find(refs)])
+        covering = self._budgets.find(refs)
+        budgets = tuple([budget for budget, _ in covering])
         limited = self.limited(stages) & {workload.ref.namespace for workload in own}
         members = set(workloads)
-        shared = [
-            service for service, selected in self._backends.items() if own & {*selected} and not members.issuperset(selected)
-        ]
+        backends = {ref: self._backends[ref] for ref in map(make_ref, services)}
+        shared = [ref for ref, selected in backends.items() if not (own.isdisjoint(selected) or members.issuperset(selected))]
         webhooks = self.dependencies.collect_webhooks(workloads)
         has_needs = bool(self.dependencies.collect_needs(workloads))
         dependents = frozenset(filter(self.dependencies.is_dependent, workloads))
-        is_shared = any(len({*selected}) > 1 for _, selected in self._budgets if not own.isdisjoint(selected))
+        is_shared = any(len({*selected}) > 1 for _, selected in covering)
         return Group(tuple(workloads), services, budgets, limited, frozenset(shared), webhooks, has_needs, dependents, is_shared)
 
     @cached_property
@@ -138,8 +156,12 @@ class Relations:
 
     def has_tight_link(self, workloads: set[Workload]) -> bool:
         """Whether two of some workloads share a port or a volume, or a hard rule other than anti-affinity relates them."""
-        links = (*self._link_by_selectors(self._list_tight_selectors), *self._link_by_sharing())
-        return any(len(workloads.intersection(link)) > 1 for link in links)
+        links = self._tight_links.find([workload.ref for workload in workloads])
+        return any(len(workloads.intersection(link)) > 1 for _, link in links)
+
+    @cached_property
+    def _tight_links(self) -> Links[int]:
+        return Links(enumerate([*self._link_by_selectors(self._list_tight_selectors), *self._link_by_sharing()]))
 
     def find_backends(self) -> dict[Ref, list[Workload]]:
         """Return the workloads whose pods may be endpoints of each Service."""
@@ -150,7 +172,7 @@ class Relations:
 
         Return None if that depends on pods whose number is not written. The API server evicts no pod with several budgets.
         """
-        budgets = [(budget, covered) for budget, covered in self._budgets if any(member.ref == ref for member in covered)]
+        budgets = self._budgets.find([ref] if ref else [])
         if not budgets:
             return True
         for budget, covered in budgets:
@@ -207,7 +229,7 @@ class Relations:
                 selected += self._select(selector_of(selector), namespaces)
         return selected
 
-    def _select(self, selector: Selector, namespaces: Iterable[str]) -> list[Workload]:
+    def _select(self, selector: Selector, namespaces: Iterable[str | None]) -> list[Workload]:
         """Return the workloads whose pods a selector may match. Of the generated labels, only a pod's name narrows this."""
         loose = Selector(tuple([term for term in selector.requirements if term.key not in GENERATED]))
         pod_names = [
@@ -216,9 +238,8 @@ class Relations:
         return [
             workload
             for namespace in namespaces
-            for workload in self._by_namespace.get(namespace, ())
-            if any(loose.matches(pod.labels) for pod in self._inventory.samples[workload])
-            and (not pod_names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in pod_names))
+            for workload in self._inventory.by_labels.select(loose, namespace)
+            if not pod_names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in pod_names)
         ]
 
     def _find_links(self) -> list[list[Workload]]:
@@ -232,7 +253,7 @@ class Relations:
 
     def _link_by_services(self) -> Iterator[list[Workload]]:
         """Yield the links of default spreading: for a pod without a ReplicaSet or StatefulSet, it counts all Service peers."""
-        for _, selected in self._services:
+        for _, selected in self._services.all:
             if any(workload.ref.kind in ("Job", "CronJob", "Pod") for workload in selected):
                 yield selected
 
@@ -243,8 +264,8 @@ class Relations:
                 for selector, namespaces in list_selectors(workload, pod):
                     yield [workload, *self._select(selector, namespaces)]
 
-    def _list_namespaces(self, term: AffinityTerm) -> Iterable[str]:
-        return sorted(term.namespaces) if term.chosen_namespaces is None else self._by_namespace
+    def _list_namespaces(self, term: AffinityTerm) -> Iterable[str | None]:
+        return sorted(term.namespaces) if term.chosen_namespaces is None else [None]
 
     def _list_hard_selectors(self, workload: Workload, pod: PodInfo) -> Selections:
         yield from self._list_repelling_selectors(workload, pod)

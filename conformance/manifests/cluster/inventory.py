@@ -7,28 +7,34 @@ controller is not modelled becomes *load*: it takes up capacity, but nothing is 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 
 from kubeproof.conformance.manifests.cluster.api import RESOURCES, Admissions, Api
 from kubeproof.conformance.manifests.cluster.jobs import derive_job, is_recurring, is_selected
-from kubeproof.conformance.manifests.cluster.routes import find_portless, find_reroutings
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
+from kubeproof.conformance.manifests.cluster.routes import Routes
 from kubeproof.conformance.manifests.cluster.storage import Storage
 from kubeproof.conformance.manifests.cluster.webhooks import Webhooks
 from kubeproof.conformance.manifests.cluster.workloads import KINDS, Order, Workload, get_pod_template
 from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.state import Memo
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_awaited, list_steps
 from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
+from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
+from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.pods import has_ended
 from kubeproof.impl.controllers.rollout import HASH
-from kubeproof.impl.scheduler.framework import PodInfo
+from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
+from kubeproof.impl.scheduler.plugins.node_selectors import Term
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
+from kubeproof.impl.scheduler.plugins.volume_matching import node_terms
 
 PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
 """The kinds that no longer count if the new version lacks them."""
@@ -42,6 +48,8 @@ STAYING = (
     "PersistentVolumeClaim",
 )
 """The kinds that the pods of the deployed version are installed with, even if the new version lacks them."""
+Domains = dict[str, set[str | None]]
+"""The names of some nodes under "node", and those of their zones under "zone". None stands for nodes without a zone."""
 
 
 class Inventory:
@@ -59,11 +67,16 @@ class Inventory:
         self.nodes = [_complete_node(value) for value in self.list_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")
+        self.domains = _collect_domains(self.nodes)
+        self.domain_counts: Memo[str, int] = Memo(lambda key: len({node["metadata"]["labels"].get(key) for node in self.nodes}))
+        """The number of values that the nodes have for a label. Its absence is one of them."""
+        self._reaching = Memo(self._match_nodes)
         self.services = [value for value in self.list_kind("Service") if _selects_pods(value)]
         self.old_selectors = {ref: value["spec"].get("selector") for ref, value in old.items() if ref.kind == "Service"}
         self.budgets = [self.api.apply_defaults(value) for value in self.list_kind("PodDisruptionBudget")]
         self.workloads = [*self._find_workloads(old, new, removed)]
-        self.reroutings = dict(find_reroutings(old, self.services, self.workloads)) if new is not old else {}
+        self._routes = Routes(self.workloads)
+        self.reroutings = dict(self._routes.find_reroutings(old, self.services)) if new is not old else {}
         self.former_selectors = {
             ref: old[ref]["spec"].get("selector") for ref in map(make_ref, self.budgets) if _is_reselected(ref, old, new)
         }
@@ -83,12 +96,43 @@ class Inventory:
 
     @cached_property
     def _portless(self) -> dict[Ref, set[Workload]]:
-        return {make_ref(service): find_portless(service, self.workloads) for service in self.services}
+        return {make_ref(service): self._routes.find_portless(service) for service in self.services}
 
     @cached_property
     def samples(self) -> dict[Workload, list[PodInfo]]:
         """A pod of each given version of each workload, after admission. It lacks the labels that controllers add."""
         return {workload: [self._make_sample(workload, version) for version in workload.versions] for workload in self.workloads}
+
+    @cached_property
+    def by_labels(self) -> LabelIndex[Workload]:
+        """The workloads by the labels of their samples."""
+        return LabelIndex(
+            (workload, workload.ref.namespace, pod.labels) for workload, pods in self.samples.items() for pod in pods
+        )
+
+    def find_reaching(self, volume: str) -> Domains:
+        """Return the nodes to which a given volume is restricted, or none if it has no node affinity."""
+        value = self.storage.volumes.get(volume)
+        return self._reaching[(node_terms(ObjectInfo(value)) if value else None) or ()]
+
+    def _match_nodes(self, terms: tuple[Term, ...]) -> Domains:
+        numbers = [number for term in terms for number in self._by_node_labels.select(term.labels, None)]
+        return _collect_domains([self.nodes[number] for number in numbers])
+
+    @cached_property
+    def _by_node_labels(self) -> LabelIndex[int]:
+        return LabelIndex((number, "", node["metadata"]["labels"]) for number, node in enumerate(self.nodes))
+
+    @cached_property
+    def covering(self) -> dict[Workload, list[Json]]:
+        """The budgets that select the pods of the latest version of each workload."""
+        covering: dict[Workload, list[Json]] = {workload: [] for workload in self.workloads}
+        for budget in self.budgets:
+            selector = selector_of(budget["spec"].get("selector"))
+            for workload in self.by_labels.select(selector, budget["metadata"]["namespace"]):
+                if selector.matches(self.samples[workload][-1].labels):
+                    covering[workload].append(budget)
+        return covering
 
     def _make_sample(self, workload: Workload, value: Json) -> PodInfo:
         template = get_pod_template(value)
@@ -201,6 +245,13 @@ def _complete_node(given: Json) -> Json:
     labels = {HOSTNAME: metadata["name"]} | (metadata.get("labels") or {})
     status = status | {"allocatable": status.get("allocatable") or status.get("capacity") or {}}
     return given | {"metadata": metadata | {"labels": labels}, "spec": given.get("spec") or {}, "status": status}
+
+
+def _collect_domains(nodes: Sequence[Json]) -> Domains:
+    return {
+        "node": {node["metadata"]["name"] for node in nodes},
+        "zone": {node["metadata"]["labels"].get(ZONE) for node in nodes},
+    }
 
 
 def _selects_pods(service: Json) -> bool:

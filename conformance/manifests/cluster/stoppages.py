@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLAN
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.outages import compute_eviction_rates, find_control_plane, has_majority
 from kubeproof.impl.controllers.node_lifecycle import EVICTING
-from kubeproof.impl.controllers.node_taints import has_taint
+from kubeproof.impl.controllers.node_taints import has_taint, taints_of
 from kubeproof.impl.controllers.zones import EXCLUDED, zone_of
 
 
@@ -27,6 +27,8 @@ class Stoppages:
     def __init__(self, inventory: Inventory) -> None:
         self._nodes = {fields.name(node): node for node in inventory.nodes}
         self._down = {name for name, node in self._nodes.items() if is_down(node)}
+        self.has_expiring_taints = bool(self._down) or any(taints_of(node, "NoExecute") for node in inventory.nodes)
+        """Whether some node evicts pods without any event."""
         self._zones: dict[str, list[str]] = {}
         for name, node in self._nodes.items():
             if EXCLUDED not in node["metadata"]["labels"]:

@@ -463,7 +463,7 @@ class Bounds:
         if self._rivals:  # The capacity is ample. In a converged state, none of their pods terminates on a usable node.
             taken = [min(max(each.tally.sizes) + each.tally.surge, len(usable & each._new.usable)) for each in self._rivals]
             return most * max(0, len(usable) - sum(taken))
-        return sum(most if capacity.is_ample else min(most, capacity.count_slots(name)) for name in usable)
+        return most * len(usable) if capacity.is_ample else sum(min(most, slots) for slots in capacity.list_slots(usable))
 
     # ---- how the pods are spread
 

@@ -6,6 +6,7 @@ An over-approximation has more behaviours than the cluster, so it can only prove
 1. Counting arguments (`census`, `counting`, `places`), separate searches (`sharing`, `combining`), or a search in which
    similar nodes are *merged*. All over-approximate.
 2. A search on the real nodes. If other groups compete for capacity, it is *widened* by the placements that they could force.
+   It omits most empty nodes of a large cluster (`world/topology.py`), and is repeated with them if it finds a violation.
 3. If that widening made a difference, a search of the group *alone*.
 
 When a search exceeds its effort, walks look for the remaining suspects. `tasks` calls `examine` for each task.
@@ -30,12 +31,13 @@ from kubeproof.conformance.manifests.search.census import Census, find_census, h
 from kubeproof.conformance.manifests.search.combining import combine, split_scope
 from kubeproof.conformance.manifests.search.counting import start_counting
 from kubeproof.conformance.manifests.search.places import find_bad_placements
-from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings, Search
+from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings, NeedsAllNodes, Search
 from kubeproof.conformance.manifests.search.sharing import Sharing, find_outages_with_jobs, find_sharing
 from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
 from kubeproof.conformance.manifests.state import Promise
 from kubeproof.conformance.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
+from kubeproof.conformance.manifests.world.topology import NeedsWidth
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope, World, is_subject
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -156,6 +158,7 @@ class _Examiner:
         self._effort = Effort(limits)
         self._began = process_time()
         self._depth = scope.first_depth
+        self._width = scope.first_width if reductions.abridging and scope.traits.can_abridge else None
         self._searches: list[Search] = []
         self._focus: list[Target] = [("available", service) for service in services]
         self._suspects: Collection[Target] | None = self._focus or None
@@ -319,15 +322,20 @@ class _Examiner:
                 self._kept.add(service)
 
     def _search_in_mode(self, mode: Mode) -> Search:
-        """Search the group in one mode. Start again with twice the depth whenever that turns out to be too small."""
+        """Search the group in one mode. Start again with twice the depth or the width whenever that turns out to be too small."""
+        if self._walks_first:  # They expect a violation, and their witnesses name nodes.
+            self._width = None
         while True:
             self._effort.allow(inf)
-            search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth))
+            search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth, self._width), self._is_reported)
             self._searches.append(search)
             try:
                 self._run(search, mode)
             except NeedsDepth:
                 self._depth *= 2
+            except (NeedsWidth, NeedsAllNodes) as need:
+                self._searches.pop()  # The next search visits the same states.
+                self._width = 2 * self._width if self._width and isinstance(need, NeedsWidth) else None
             else:
                 return search
             finally:

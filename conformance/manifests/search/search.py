@@ -47,6 +47,10 @@ WALK_STEPS = 40
 """A walk takes at most so many steps for each pod and node."""
 
 
+class NeedsAllNodes(Exception):
+    """A search on an abridged topology has found a violation, whose counterexample has to show every node."""
+
+
 @dataclass
 class Findings:
     """What the searches of a world have found so far."""
@@ -103,10 +107,14 @@ class _Graph:
 
 
 class Search:
-    """Looks for violations in a `World`. It can be resumed after its effort was exhausted."""
+    """Looks for violations in a `World`. It can be resumed after its effort was exhausted.
 
-    def __init__(self, world: World) -> None:
+    On an abridged topology, it raises NeedsAllNodes as soon as it finds a violation that `is_reported`.
+    """
+
+    def __init__(self, world: World, is_reported: Callable[[Target], bool] = lambda _: True) -> None:
         self.world = world
+        self._is_reported = is_reported
         self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
         self.judge = PropertyChecker(world, self.reconciling)
@@ -204,7 +212,12 @@ class Search:
         for target in map(get_target, violations):
             known = self.findings.paths.get(target)
             if known is None or sum(map(len, known)) > length:
-                self.findings.add(target, [[*states] for states in path])
+                self._record(target, [[*states] for states in path])
+
+    def _record(self, target: Target, path: Path) -> None:
+        if self.world.topology.omitted and self._is_reported(target):
+            raise NeedsAllNodes
+        self.findings.add(target, path)
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Target] | None) -> None:
         necessary = self.moves[stage].list_necessary
@@ -234,7 +247,7 @@ class Search:
         """Record a livelock of a stage. One in the installation counts for every event, since none could start."""
         is_sought = LIVELOCK not in self.findings.paths and not self.world.scope.detail
         if is_sought and (number := graph.find_livelock()) is not None:
-            self.findings.add(LIVELOCK, self._trace_back(number))
+            self._record(LIVELOCK, self._trace_back(number))
 
     def _add_next_stage(self, before: _Graph) -> None:
         if len(self._graphs) == len(self.stages):

@@ -11,9 +11,10 @@ capacity makes them unsound.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Literal
 
 from kubeproof.conformance.manifests.cluster.capacity import Capacity, Request, compute_request
@@ -109,7 +110,7 @@ class Crowding:
         request = compute_request(pod)
         capacity = self._capacity
         own = capacity.weigh([capacity.own_request], request) * (self._peak if self._may_preempt(pod) else present)
-        if sum(max(0, cost) for block in blocks for cost in self._costs[block, request]) <= capacity.rival_weight[request] + own:
+        if sum(chain.from_iterable([self._costs[block, request] for block in blocks])) <= capacity.rival_weight[request] + own:
             raise NeedsNodes
 
     def _may_preempt(self, pod: PodInfo) -> bool:
@@ -125,23 +126,24 @@ class Crowding:
         capacity = self._capacity
         topology = self._topology
         taken: dict[int, list[float]] = {}
+        omitted: Counter[int] = Counter()
         for node in nodes:
-            block = topology.block_of[topology.number[node.name]]
+            number = topology.number[node.name]
+            block = topology.block_of[number]
             taken.setdefault(block, []).append(capacity.weigh(map(compute_request, node.pods), request) if node.pods else 0)
-        cost = sum(
-            max(0, node_cost - own)
-            for block, weights in taken.items()
-            for node_cost, own in zip(self._costs[block, request], sorted(weights), strict=False)
-        )
-        return cost <= capacity.rival_weight[request]
+            omitted[block] += topology.omitted.get(number, 0)
+        remaining: list[float] = []
+        for block, weights in taken.items():
+            costs, empty = self._costs[block, request], omitted[block]
+            remaining += costs[:empty]
+            remaining += [max(0, costs[index] - own) for index, own in enumerate(sorted(weights), empty)]
+        return sum(remaining) <= capacity.rival_weight[request]
 
     def _compute_costs(self, key: tuple[int, Request]) -> list[float]:
         """Return the sorted costs of a block's nodes. It may stand for any of its twins, so the lowest costs count."""
         block, request = key
         topology = self._topology
-        costs = [
-            sorted([self._capacity.cost[name, request] for name in topology.members[twin]]) for twin in topology.twins[block]
-        ]
+        costs = [self._capacity.list_costs(topology.members[twin], request) for twin in topology.twins[block]]
         if self.mode == "merged":
-            return min(costs, key=lambda of_twin: sum(max(0, cost) for cost in of_twin))
+            return min(costs, key=sum)
         return [*map(min, zip(*costs, strict=True))]

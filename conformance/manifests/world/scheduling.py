@@ -51,6 +51,7 @@ from kubeproof.impl.scheduler.framework.snapshot import Objects
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from kubeproof.impl.scheduler.plugins.claims import is_bound
 from kubeproof.impl.scheduler.plugins.default_preemption import harm
+from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 from kubeproof.impl.scheduler.plugins.volume_matching import find
 
@@ -101,6 +102,17 @@ class DecisionKey(NamedTuple):
     budgets: Statuses
 
 
+class _AbridgedSpread(PodTopologySpread):
+    """The score of spreading over hosts depends on their number, which includes those that a topology omits."""
+
+    def __init__(self, topology: Topology) -> None:
+        super().__init__()
+        self._omitted = {topology.names[node]: count for node, count in topology.omitted.items()}
+
+    def count_hosts(self, scored: Sequence[NodeInfo]) -> int:
+        return len(scored) + sum([self._omitted.get(node.name, 0) for node in scored])
+
+
 def _build_profile(scores: Scores, release: Release, *, has_room: bool = True) -> Profile:
     """Return the default profile without the scores that are not modelled. Unless it `has_room`, it also ignores capacity."""
     profile = DEFAULT_PROFILE._replace(percentage_of_nodes_to_score=100, release=release)
@@ -148,7 +160,11 @@ class Scheduling:
             if crowding.mode == "merged"
             else _build_profile(inventory.problem.scores, inventory.problem.release)
         )
-        self._namespaces = inventory.api.list_namespaces()
+        if topology.omitted:
+            spread = _AbridgedSpread(topology)
+            plugins = [spread if plugin.name == spread.name else plugin for plugin in self._profile.pre_score]
+            self._profile = self._profile._replace(pre_score=tuple(plugins))
+        self._namespaces = [inventory.api.namespaces[name] for name in sorted({each.ref.namespace for each in group.workloads})]
         self._seen = Memo(self._reduce_host)
         self._outlooks = Memo(self._decide)
         self._blocking_rules = Memo(self._find_blocking_rules)

@@ -7,17 +7,20 @@ their corresponding blocks are *twins*.
 `Topology.canonicalize` sorts the contents of the nodes within each block, and then the interchangeable zones, so that symmetric
 states become equal. In a *merged* topology, which over-approximates, each block is collapsed into one node of unlimited
 capacity.
+
+A few pods can only be on a few of the thousand nodes of a block. So an *abridged* topology keeps some nodes of each block, and
+lets one *stand-in* represent all others. It is empty, and only the loss of its zone affects it. As long as another node of the
+block has the same contents, the states and their moves are those of the whole topology, and the work does not depend on its size.
 """
 
 from __future__ import annotations
 
 import json
 from collections.abc import Collection, Iterator, Sequence
-from itertools import groupby
+from itertools import chain, groupby
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.manifests.cluster.capacity import ZONE, Capacity
-from kubeproof.conformance.manifests.cluster.stoppages import Stoppages, is_down
+from kubeproof.conformance.manifests.cluster.capacity import Capacity
 from kubeproof.conformance.manifests.state import (
     CORDONED,
     DEAD,
@@ -28,10 +31,9 @@ from kubeproof.conformance.manifests.state import (
     Memo,
     State,
 )
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.manifests.world.node_classes import Likeness, NodeClasses
 from kubeproof.impl.controllers.node_taints import PREFIX
 from kubeproof.impl.scheduler.framework import ObjectInfo
-from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
 VISIBLE_PHASE = {UP: UP, DEAD: UP, DRAINING: CORDONED, UPGRADING: CORDONED, CORDONED: CORDONED, UNREACHABLE: UNREACHABLE}
 """For each phase of a node, what components can tell from its Node object."""
@@ -42,44 +44,52 @@ TAINTS = {
 }
 
 
-class Likeness(NamedTuple):
-    """What tells nodes apart for a group."""
+class NeedsWidth(Exception):
+    """All nodes that an abridged topology keeps of a block are in use."""
 
-    words: Collection[str] | None
-    """All keys and values in its rules about nodes. None: every node is different."""
-    has_zones: bool = True
-    """Whether it matters which nodes share a zone."""
-    depth: int = 0
+
+class Resolution(NamedTuple):
+    """How much a topology keeps of the nodes that are alike."""
+
+    depth: int
     """Nodes that fit at least this many of the group's pods count as equal in capacity."""
-    is_merged: bool = False
+    is_merged: bool
     """Whether each block is to become one node of unlimited capacity."""
-    stoppages: Stoppages | None = None
-    """Is given if the roles of nodes in the control plane, and in the state of their zones, can matter."""
-    failing: Collection[str] | None = None
-    """Is given if only some nodes may fail."""
+    width: int | None
+    """Is given if a block keeps only so many nodes and a stand-in."""
+    occupied: Collection[str]
+    """The nodes on which the group has pods at the start. There are fewer than `width`."""
 
 
 class Topology:
     """The nodes of a search, numbered zone by zone and block by block, so that each block and zone is a slice."""
 
-    def __init__(self, nodes: Sequence[Json], capacity: Capacity, likeness: Likeness) -> None:
+    def __init__(self, classes: NodeClasses, capacity: Capacity, likeness: Likeness, resolution: Resolution) -> None:
+        self._classes = classes
         self._capacity = capacity
         self._likeness = likeness
-        self._is_hostname_unique = len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) == len(nodes)
-        keyed = [(self._get_zone(node), self._classify(node, number), number) for number, node in enumerate(nodes)]
-        self.nodes: list[Json] = []
+        self._resolution = resolution
+        blocks = {
+            (zone, kind, room): block
+            for (zone, kind), names in classes.classify(likeness).items()
+            for room, block in self._divide_by_capacity(names).items()
+        }
+        self.names: list[str] = []
         self.members: list[list[str]] = []
         """The names of the nodes of each block."""
         self.block_of: list[int] = []
         self.zone_of: list[int] = []
-        self.zones = sorted({zone for zone, _, _ in keyed})
+        self.zones = sorted({zone for zone, _, _ in blocks})
         self.number: dict[str, int] = {}
+        self.omitted: dict[int, int] = {}
+        """For each stand-in, how many other nodes it represents."""
+        self._blocks: list[slice] = []
+        """The nodes that may change places."""
         shapes: dict[str, list[tuple[str, int]]] = {zone: [] for zone in self.zones}
-        for (zone, kind), keys in groupby(sorted(keyed), lambda key: key[:2]):
-            block = [nodes[number] for _, _, number in keys]
-            shapes[zone].append((kind, self._add(block, self.zones.index(zone))))
-        self.names = [node["metadata"]["name"] for node in self.nodes]
-        self._blocks = [span for span in _find_spans(self.block_of) if span.stop - span.start > 1]
+        for (zone, kind, room), block in sorted(blocks.items()):
+            self._add(block, self.zones.index(zone))
+            shapes[zone].append((kind + room, 1 if resolution.is_merged else len(block)))
+        self.nodes = [classes.by_name[name] for name in self.names]
         self._alike = self._group_equal_zones(shapes)
         self.has_symmetry = bool(self._blocks or self._alike)
         self.twins = self._find_twins()
@@ -89,7 +99,7 @@ class Topology:
         differs = {twins[0]: self._differ_in_capacity(twins) for block, twins in enumerate(self.twins) if twins[0] == block}
         self.limited = [differs[twins[0]] for twins in self.twins]
         """For each block whether its nodes are equal only as long as none holds more than `depth` pods."""
-        self.depth = likeness.depth
+        self.depth = resolution.depth
 
     def sort_in_blocks[Value: int | tuple[int, ...]](self, values: Sequence[Value]) -> list[Value]:
         """Sort a list with one value per node within each block."""
@@ -120,59 +130,58 @@ class Topology:
         return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
 
     def list_representatives(self, state: State) -> list[int]:
-        """Return one node, the first, for each combination of block and contents."""
+        """Return one node, the first, for each combination of block and contents. Raises NeedsWidth."""
         last = len(state.nodes) - 1
         # The nodes are visited in reverse, so that the first one overwrites the others.
         first = dict(zip(zip(self.block_of[::-1], state.nodes[::-1], strict=True), range(last, -1, -1), strict=True))
+        if self.omitted and not self.omitted.keys().isdisjoint(first.values()):
+            raise NeedsWidth
         return sorted(first.values())
 
-    def _add(self, block: list[Json], zone: int) -> int:
-        names = [node["metadata"]["name"] for node in block]
-        kept = block[:1] if self._likeness.is_merged else block
-        self.number |= {name: len(self.nodes) + min(index, len(kept) - 1) for index, name in enumerate(names)}
-        self.nodes += kept
+    def collect_names(self, nodes: Collection[int]) -> set[str]:
+        """Return the names of some nodes, with those of all that they stand in for."""
+        represented = set().union(*[self.members[self.block_of[node]] for node in nodes if node in self.omitted])
+        return represented.difference(self.names) | {self.names[node] for node in nodes}
+
+    def _add(self, block: list[str], zone: int) -> None:
+        _, is_merged, width, occupied = self._resolution
+        start = len(self.names)
+        kept = block[:1] if is_merged else block
+        movable = len(kept)
+        if width and len(kept) > width + 1:
+            own = {*occupied}.intersection(block)
+            *empty, stand_in = [name for name in block[: width + 1] if name not in own][: width + 1 - len(own)]
+            kept = [*self._classes.sort([*own, *empty]), stand_in]
+            movable = width
+            self.omitted[start + width] = len(block) - len(kept)
+        if movable > 1:
+            self._blocks.append(slice(start, start + movable))
+        self.number |= dict.fromkeys(block, start) if is_merged else {name: number for number, name in enumerate(kept, start)}
+        self.names += kept
         self.block_of += [len(self.members)] * len(kept)
         self.zone_of += [zone] * len(kept)
-        self.members.append(names)
-        return len(kept)
+        self.members.append(block)
 
-    def _get_zone(self, node: Json) -> str:
-        return str(node["metadata"]["labels"].get(ZONE, "")) if self._likeness.has_zones else ""
-
-    def _classify(self, node: Json, number: int) -> str:
-        """Return a key that is equal for the nodes of a zone that the group cannot tell apart."""
-        words = self._likeness.words
-        name = node["metadata"]["name"]
-        labels = node["metadata"]["labels"]
-        if words is None or name in words or labels[HOSTNAME] in words or not self._is_hostname_unique:
-            return f"{number:09}"
-        # Gt and Lt tell numbers apart without naming them. All labels but these two are compared below.
-        if ("Gt" in words or "Lt" in words) and any(labels.get(key, "").isdecimal() for key in (HOSTNAME, ZONE)):
-            return f"{number:09}"
-        relevant = {key: value for key, value in labels.items() if key in words and key not in (HOSTNAME, ZONE)}
-        taints = sorted([(taint["key"], taint.get("value", ""), taint["effect"]) for taint in node["spec"].get("taints") or ()])
-        condition = [bool(node["spec"].get("unschedulable")), is_down(node), node["status"].get("declaredFeatures")]
-        if self._likeness.stoppages:
-            condition += self._likeness.stoppages.classify(node)
-        if self._likeness.failing is not None:
-            condition.append(name in self._likeness.failing)
-        return json.dumps([relevant, taints, condition, self._classify_capacity(name)], sort_keys=True)
-
-    def _classify_capacity(self, name: str) -> object:
-        """Return what distinguishes a node's capacity, or None if it is large enough not to matter."""
-        slots = self._capacity.count_slots(name)
-        if self._likeness.is_merged or slots >= self._likeness.depth:
-            return None
-        return slots if self._capacity.has_equal_requests else self._list_free(name)
-
-    def _list_free(self, name: str) -> list[int]:
-        return [self._capacity.free[name].get(resource, 0) for resource, _ in self._capacity.own_request]
+    def _divide_by_capacity(self, names: list[str]) -> dict[str, list[str]]:
+        """Return the nodes of a class by what distinguishes their capacity. Nothing does if it is large enough not to matter."""
+        capacity = self._capacity
+        depth = self._resolution.depth
+        if self._resolution.is_merged or capacity.fewest_slots >= depth:
+            return {json.dumps([None]): names}
+        blocks: dict[object, list[str]] = {}
+        for name, slots in zip(names, capacity.list_slots(names), strict=True):
+            room: object = None
+            if slots < depth:
+                room = (
+                    slots if capacity.has_equal_requests else tuple([capacity.free[key][name] for key, _ in capacity.own_request])
+                )
+            blocks.setdefault(room, []).append(name)
+        return {json.dumps([room]): block for room, block in blocks.items()}
 
     def _differ_in_capacity(self, blocks: Sequence[int]) -> bool:
-        names = [name for block in blocks for name in self.members[block]]
-        if self._likeness.is_merged or self._classify_capacity(names[0]) is not None:
+        if self._resolution.is_merged or self._capacity.list_slots(self.members[blocks[0]][:1])[0] < self._resolution.depth:
             return False
-        return len({tuple(self._list_free(name)) for name in names}) > 1
+        return not self._capacity.are_equal([*chain.from_iterable([self.members[block] for block in blocks])])
 
     def _group_equal_zones(self, shapes: dict[str, list[tuple[str, int]]]) -> list[list[tuple[int, slice]]]:
         words = self._likeness.words
@@ -200,10 +209,8 @@ class Topology:
             *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[visible]],
         ]
         spec = {"taints": taints, "unschedulable": visible == CORDONED or bool(node["spec"].get("unschedulable"))}
-        free = {
-            name: f"{max(0, amount)}m" if name == "cpu" else str(max(0, amount))
-            for name, amount in self._capacity.free[self.names[number]].items()
-        }
+        amounts = self._capacity.get_allocatable(self.names[number])
+        free = {name: f"{amount}m" if name == "cpu" else str(amount) for name, amount in amounts.items()}
         return ObjectInfo(node | {"kind": "Node", "spec": spec, "status": node["status"] | {"allocatable": free}})
 
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.manifests.cluster.capacity import ZONE, Capacity
 from kubeproof.conformance.manifests.cluster.groups import DISKS, Group, list_claims
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.obstacles import find_obstacles
-from kubeproof.conformance.manifests.cluster.stoppages import is_down
+from kubeproof.conformance.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.manifests.cluster.webhooks import DELETE_POD
 from kubeproof.conformance.manifests.detail import Detail, is_symmetric, runs_with_event, tells_nodes_apart
 from kubeproof.conformance.manifests.events import DEFAULT_EVENTS, FAULTS, INSTALLED, Stage
@@ -35,7 +35,6 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, ma
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import storage_class
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.daemon_pods import REQUIRED
-from kubeproof.impl.controllers.node_taints import taints_of
 from kubeproof.impl.controllers.stateful_set import NAME_LABEL, ORDINAL_LABEL
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
@@ -70,6 +69,8 @@ class Reductions(NamedTuple):
     """Independent groups that an invariant relates are searched apart, and it is evaluated on their combinations."""
     stopping: bool = True
     """The search of an invariant ends once it has found all offenders that there can be."""
+    abridging: bool = True
+    """One node stands in for most of the empty nodes that are equal, until a violation is found."""
 
 
 ALL = Reductions()
@@ -85,6 +86,7 @@ class Traits:
     def __init__(
         self,
         inventory: Inventory,
+        stoppages: Stoppages,
         group: Group,
         stages: tuple[Stage, ...],
         capacity: Capacity,
@@ -112,7 +114,7 @@ class Traits:
             if not (workload.ref.kind == "Pod" and workload.pods)
             for pod in inventory.samples[workload]
         )
-        self._has_expiring_taints = any(taints_of(node, "NoExecute") or is_down(node) for node in inventory.nodes)
+        self._has_expiring_taints = stoppages.has_expiring_taints
         self._hard_keys = {key for pod in self._pods for key in _list_hard_topology_keys(pod)}
         self.relates_pods = bool(self._hard_keys)
         """Whether a hard rule counts other pods."""
@@ -157,7 +159,7 @@ class Traits:
         is_replaced = any(stage.versions or "scale" in stage.events for stage in self._stages)
         if not is_replaced or self._capacity.is_ample:
             return False
-        return self._capacity.has_rivals or any(self._capacity.count_slots(name) < self.peak for name in self._capacity.free)
+        return self._capacity.has_rivals or self._capacity.fewest_slots < self.peak
 
     @property
     def _has_contention(self) -> bool:
@@ -205,6 +207,14 @@ class Traits:
         is_placed_freely = not (self.excludes_on_node or self._claims or self._names_nodes or HOSTNAME in self._hard_keys)
         is_quiet = not (self._events & {*FAULTS, "failover"} or self._has_expiring_taints or self.preempts)
         return is_placed_freely and is_quiet and not self._kinds & {"DaemonSet", "Pod"} and not self.reads_nodes
+
+    @property
+    def can_abridge(self) -> bool:
+        """Whether only scores and the rivals' costs count the empty nodes, and each step uses at most one of them."""
+        if self._detail or self._invariants or "DaemonSet" in self._kinds or "failover" in self._events or self.preempts:
+            return False
+        constraints = [constraint for pod in self._pods for constraint in constraints_of(pod, "DoNotSchedule")]
+        return not any(constraint.key == HOSTNAME and constraint.min_domains > 1 for constraint in constraints)
 
     @property
     def keeps_pods_apart(self) -> bool:

@@ -46,11 +46,12 @@ from kubeproof.conformance.manifests.world.controllers import Controllers
 from kubeproof.conformance.manifests.world.course import Course, find_course
 from kubeproof.conformance.manifests.world.crowding import Crowding, Mode
 from kubeproof.conformance.manifests.world.endpoints import Endpoints, WebhookGates
+from kubeproof.conformance.manifests.world.node_classes import Likeness, NodeClasses
 from kubeproof.conformance.manifests.world.pod_statuses import SUCCEEDED
 from kubeproof.conformance.manifests.world.scheduling import Scheduling
 from kubeproof.conformance.manifests.world.statuses import StoredFields
 from kubeproof.conformance.manifests.world.templates import Templates
-from kubeproof.conformance.manifests.world.topology import Likeness, Topology
+from kubeproof.conformance.manifests.world.topology import Resolution, Topology
 from kubeproof.conformance.manifests.world.traits import ALL, Reductions, Traits
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -73,6 +74,7 @@ class Cluster:
         self.relations = Relations(self.inventory)
         self.demand = Demand(self.inventory)
         self.stoppages = Stoppages(self.inventory)
+        self.node_classes = NodeClasses(self.inventory.nodes)
         self.installations: dict[tuple[Workload, ...], Any] = {}
         """What search/placements.py has found out about some workloads, for the next event."""
 
@@ -153,15 +155,25 @@ class Scope:
         """Whether evictions are decided on stored statuses, even without a detail."""
         self.has_late_jobs = EARLY_JOBS not in detail.fields if detail else has_late_jobs
         """Whether Jobs start with the event, and not with the installation."""
-        self.traits = Traits(cluster.inventory, self.group, stages, self.capacity, invariants, detail)
-        pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
-        self.first_depth = SPARE_DEPTH + max(pods_per_node.values(), default=0)
+        self.traits = Traits(cluster.inventory, cluster.stoppages, self.group, stages, self.capacity, invariants, detail)
+        self.pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
+        self.first_depth = SPARE_DEPTH + max(self.pods_per_node.values(), default=0)
+        self.first_width = self.traits.peak + sum(len(stage.events) for stage in stages) + 1
+        """So many nodes of a block mostly suffice: one for each pod, one for each fault, and one that stays empty."""
 
 
 class World:
-    """A scope under some reductions."""
+    """A scope under some reductions. With a `width`, its topology is abridged."""
 
-    def __init__(self, scope: Scope, effort: Effort, mode: Mode = "alone", reductions: Reductions = ALL, depth: int = 0) -> None:
+    def __init__(
+        self,
+        scope: Scope,
+        effort: Effort,
+        mode: Mode = "alone",
+        reductions: Reductions = ALL,
+        depth: int = 0,
+        width: int | None = None,
+    ) -> None:
         self.scope = scope
         self.effort = effort
         self.reductions = reductions
@@ -171,15 +183,9 @@ class World:
         self.is_merged = is_merged = mode == "merged"
         words = traits.collect_node_words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
         has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
-        likeness = Likeness(
-            words,
-            has_zones or bool(scope.stoppages),
-            depth or scope.first_depth,
-            is_merged,
-            scope.stoppages,
-            inventory.problem.failing,
-        )
-        self.topology = Topology(inventory.nodes, scope.capacity, likeness)
+        likeness = Likeness(words, has_zones or bool(scope.stoppages), scope.stoppages, inventory.problem.failing)
+        resolution = Resolution(depth or scope.first_depth, is_merged, width, scope.pods_per_node)
+        self.topology = Topology(scope.cluster.node_classes, scope.capacity, likeness, resolution)
         self.hosts = Hosts()
         self.met: set[Simplification] = set()
         """The limits that have omitted a step or a write so far."""
@@ -240,7 +246,7 @@ class World:
 
     def list_dead(self, state: State) -> set[str]:
         """Return the names of the nodes that have failed."""
-        return {name for node, name in enumerate(self.topology.names) if self.hosts.get_phase(state, node) >= DEAD}
+        return self.topology.collect_names([node for node, host in enumerate(state.nodes) if self.hosts.all[host].phase >= DEAD])
 
     def explain_outage(self, state: State) -> str:
         """Return why the control plane has stopped, or ""."""

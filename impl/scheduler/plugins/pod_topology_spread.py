@@ -134,8 +134,13 @@ class PodTopologySpread(Plugin):
         has_own = bool(state.pod.spec.get("topologySpreadConstraints"))
         required = [each.key for each in constraints] if has_own or self._defaults is not SYSTEM_DEFAULTS else []
         scored = [node for node in nodes if all(key in node.labels for key in required)] if required else nodes
-        state.data[SCORES] = required, [_weighted(state, each, required, scored) for each in constraints]
+        hosts = self.count_hosts(scored)
+        state.data[SCORES] = required, [_weighted(state, each, required, scored, hosts) for each in constraints]
         return None
+
+    def count_hosts(self, scored: Sequence[NodeInfo]) -> int:
+        """The number of domains for the hostname: one for each node that is scored."""
+        return len(scored)
 
     def score(self, state: CycleState, node: NodeInfo) -> int:
         required, constraints = state.data[SCORES]
@@ -230,11 +235,13 @@ def _counts(state: CycleState, constraint: Constraint) -> PerNode[int]:
     return pod_count(SpreadPods(state.pod.namespace, selector))
 
 
-def _weighted(state: CycleState, constraint: Constraint, required: Iterable[str], scored: Sequence[NodeInfo]) -> Weighted:
+def _weighted(
+    state: CycleState, constraint: Constraint, required: Iterable[str], scored: Sequence[NodeInfo], hosts: int
+) -> Weighted:
     """With more domains, a difference of one pod counts for more."""
     key = constraint.key
     if key == HOSTNAME:
-        return Weighted(key, _counts(state, constraint), log(len(scored) + 2), constraint.max_skew - 1)
+        return Weighted(key, _counts(state, constraint), log(hosts + 2), constraint.max_skew - 1)
     pods = _pods_by_domain(state, constraint, required)
     domain_count = len({node.labels.get(key) or "" for node in scored})
     return Weighted(key, lambda node: pods.get(node.labels[key], 0), log(domain_count + 2), constraint.max_skew - 1)

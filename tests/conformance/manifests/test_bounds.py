@@ -106,8 +106,8 @@ def test_no_placement_of_other_pods_leaves_fewer_than_the_sure_slots(own, rival,
     slots = [[(4 - pods * rival) // own for pods in placement] for placement in placements]
     fewest = min(map(sum, slots))
     # The argument may overlook one slot on each node.
-    assert fewest - 3 <= capacity.count_sure_slots(capacity.free, is_one_per_node=False) <= fewest
-    assert capacity.count_sure_slots(capacity.free, is_one_per_node=True) <= min(sum(map(bool, each)) for each in slots)
+    assert fewest - 3 <= capacity.count_sure_slots(capacity.free["pods"], is_one_per_node=False) <= fewest
+    assert capacity.count_sure_slots(capacity.free["pods"], is_one_per_node=True) <= min(sum(map(bool, each)) for each in slots)
 
 
 @pytest.mark.parametrize(("policy", "verdict"), [("OrderedReady", "violated"), ("Parallel", "holds")])

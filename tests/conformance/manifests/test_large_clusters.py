@@ -1,0 +1,153 @@
+"""The work for a dump grows with its size, and what makes it so changes no result."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from cProfile import Profile
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from kubeproof.conformance.manifests.cluster.capacity import Capacity, Demand
+from kubeproof.conformance.manifests.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
+from kubeproof.conformance.manifests.effort import Effort
+from kubeproof.conformance.manifests.events import parse_event
+from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.search.examination import examine
+from kubeproof.conformance.manifests.state import NOWHERE, PENDING, change_phase
+from kubeproof.conformance.manifests.steps.placing import compute_outlook
+from kubeproof.conformance.manifests.steps.starting import build_initial_state
+from kubeproof.conformance.manifests.world.traits import ALL
+from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.impl.apiserver.selectors import Requirement, Selector
+from tests.conformance.manifests import builders as b
+from tests.sampling import sample
+
+WHOLE = ALL._replace(abridging=False)
+EVENTS = ("rollout", "drain", "upgrade", "node_loss", "zone_loss", "drain,node_loss", "zone_loss,drain")
+
+
+def build_dump(nodes: int, workloads: int):
+    """Return a cluster in which each workload has three pods in different zones, a Service and a budget."""
+    objects = b.nodes(nodes)
+    for number in range(workloads):
+        name = f"app-{number}"
+        kind, rule = [("Deployment", {}), ("Deployment", b.apart(name)), ("StatefulSet", {})][number % 3]
+        owner = b.workload(name, 3, kind, 1, rule)
+        service = b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 80}])
+        objects += [owner, service, b.budget(name, maxUnavailable=1)]
+        objects += [b.running(owner, f"{name}-{index}", f"n{(3 * number + index) % nodes}") for index in range(3)]
+    return objects
+
+
+def count_calls(file, size: int) -> Counter:
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": build_dump(3 * size, size)}))
+    with Profile(builtins=False) as profile:
+        (outcome,) = explore(Problem(read_inputs([str(file)], Limits()).objects), ["drain"]).outcomes
+    assert {verdict.value for verdict in outcome.properties.values()} == {"holds"}
+    return Counter({entry.code: entry.callcount for entry in profile.getstats()})
+
+
+def test_no_function_is_called_for_each_pair_of_workloads_or_nodes(tmp_path) -> None:
+    count_calls(tmp_path / "dump.json", 3)  # This fills the caches of the process.
+    small, large = [count_calls(tmp_path / "dump.json", size) for size in (9, 27)]
+    # A linear function is called 3 times as often, and a quadratic one 9 times.
+    assert [code for code, calls in large.items() if calls >= 27**2 and calls > 4 * small[code]] == []
+
+
+def build_random_dump(random: Random) -> Problem:
+    nodes = b.nodes(random.choice([21, 30]), random.choice([1, 2, 3]), random.choice([2, 4, 16]))
+    for node in random.sample(nodes, 3):
+        node["status"]["allocatable"]["cpu"] = random.choice(["3", "8"])
+    random.choice(nodes)["spec"] = {"unschedulable": random.random() < 0.3}
+    objects = [*nodes]
+    for name in "ab":
+        rules = [{}, {}, b.apart(name), b.apart(name, b.ZONE), b.spread(name), b.spread(name, b.HOST), b.prefer([name])]
+        rule = random.choice([*rules, b.prefer([name], "podAffinity"), {"nodeSelector": {b.ZONE: "z0"}}])
+        replicas = random.choice([1, 2, 3])
+        owner = b.workload(name, replicas, random.choice(["Deployment", "StatefulSet"]), random.choice([0, 1]), rule)
+        objects += [owner, b.service(name), *random.choice([[], [b.budget(name, maxUnavailable=1)]])]
+        objects += [
+            b.running(owner, f"{name}-{index}", f"n{node}") for index, node in enumerate(random.sample(range(21), replicas))
+        ]
+    return Problem(tuple(objects))
+
+
+@pytest.mark.parametrize("seed", sample(range(28), range(7)))
+def test_omitting_empty_nodes_changes_no_examination(seed: int) -> None:
+    cluster = Cluster(build_random_dump(Random(seed)))
+    scope = Scope(cluster, cluster.inventory.workloads[:1], EVENTS[seed % len(EVENTS)])
+    abridged, whole = [replace(examine(scope, 1_000_000, Limits(), reductions), seconds=0) for reductions in (ALL, WHOLE)]
+    assert abridged == whole
+
+
+def list_best_zones(nodes: int, width: int | None) -> set[str]:
+    """Return where a further pod goes if a zone of a single node has one pod, and a zone of all others has three."""
+    constraints = [
+        b.spread("web", key, whenUnsatisfiable="ScheduleAnyway")["topologySpreadConstraints"][0] for key in (b.HOST, b.ZONE)
+    ]
+    owner = b.workload("web", 4, pod={"topologySpreadConstraints": constraints})
+    objects = b.nodes(nodes, 1)
+    objects[0]["metadata"]["labels"][b.ZONE] = "small"
+    pods = [b.running(owner, f"web-{node}", f"n{node}") for node in range(4)]
+    cluster = Cluster(Problem((*objects, owner, *pods)))
+    world = World(Scope(cluster, cluster.inventory.workloads, "drain"), Effort(Limits()), width=width)
+    state, (first, *_) = build_initial_state(world)
+    outlook, _ = compute_outlook(world, state, NOWHERE, change_phase(first.pod, PENDING))
+    return {world.topology.zones[world.topology.zone_of[world.topology.block_of.index(block)]] for block, _ in outlook.bindings}
+
+
+def test_the_scores_count_the_omitted_nodes() -> None:
+    """A pod on a host counts for more if there are more hosts."""
+    assert list_best_zones(7, None) == {"small", "z0"}
+    assert list_best_zones(60, None) == list_best_zones(60, 5) == {"z0"}
+
+
+def test_a_search_that_uses_all_kept_nodes_is_repeated_with_more() -> None:
+    owner = b.workload("web", 3)
+    cluster = Cluster(Problem((*b.nodes(30, 1), owner, *[b.running(owner, f"web-{index}", "n0") for index in range(3)])))
+    scope = Scope(cluster, cluster.inventory.workloads, "drain")
+    expected = examine(scope, 1_000_000, Limits(), WHOLE).states
+    scope.first_width = 2
+    assert examine(scope, 1_000_000, Limits(), ALL).states == expected
+
+
+def test_a_counterexample_shows_all_nodes() -> None:
+    owner = b.workload("web", 2)
+    pods = [b.running(owner, f"web-{index}", "n17") for index in range(2)]
+    (outcome,) = explore(Problem((*b.nodes(30, 1), owner, b.service("web"), *pods)), ["node_loss"]).outcomes
+    (example,) = outcome.counterexamples
+    assert example.violation.property == "available"
+    assert len(example.start.nodes) == 30
+
+
+@pytest.mark.parametrize(("event", "displaced"), [("drain", 1), ("zone_loss", 2), ("drain,zone_loss", 3), ("install", 0)])
+def test_a_group_is_no_load_and_no_rival_for_itself(event: str, displaced: int) -> None:
+    own, other = b.workload("own", 3, cpu=4), b.workload("other", 3, cpu=1)
+    pods = [b.running(own, f"own-{index}", "n0") for index in range(3)]
+    pods += [b.running(other, f"other-{node}", f"n{node}") for node in (0, 1, 3)]
+    inventory = Inventory(Problem((*b.nodes(4, 2), own, other, *pods)))
+    capacity = Capacity(Demand(inventory), inventory.workloads[:1], parse_event(event))
+    assert capacity.free["cpu"] == {"n0": 15_000, "n1": 15_000, "n2": 16_000, "n3": 15_000}
+    assert capacity.rival_weight[capacity.own_request] == displaced / 16
+
+
+def test_the_index_selects_what_a_scan_does() -> None:
+    random = Random(0)
+    entries = [
+        (number // 2, random.choice("mn"), {key: random.choice("xyz") for key in random.sample("abc", random.randrange(4))})
+        for number in range(40)
+    ]
+    index = LabelIndex(entries)
+    for _ in range(300):
+        operators = random.choices(["in", "in", "notin", "exists", "!"], k=random.randrange(3))
+        terms = [Requirement(random.choice("abcd"), each, tuple(random.sample("xyz", random.randrange(3)))) for each in operators]
+        selector, wanted = Selector(tuple(terms)), random.choice(["m", "o", None])
+        scanned = [item for item, namespace, labels in entries if wanted in (None, namespace) and selector.matches(labels)]
+        assert index.select(selector, wanted) == [*dict.fromkeys(scanned)]
