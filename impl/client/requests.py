@@ -10,6 +10,8 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 
 Object = dict[str, Any]
+_encode = json.JSONEncoder(check_circular=False).encode
+"""An object has no cycles, and the search for them takes a quarter of the time."""
 
 
 class Resource(NamedTuple):
@@ -125,4 +127,4 @@ def update(path: str, uid: str, change: Callable[[Object], Object], subresource:
 
 
 def _with_body(method: str, path: str, value: Object, content_type: str = "application/json") -> Request:
-    return Request(method, path, headers={"content-type": content_type}, body=json.dumps(value).encode())
+    return Request(method, path, headers={"content-type": content_type}, body=_encode(value).encode())

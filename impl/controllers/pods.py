@@ -36,8 +36,11 @@ def is_terminating(pod: Object) -> bool:
 
 def condition(value: Object, type_: str) -> Object | None:
     """A condition in the status of an object."""
-    conditions = value.get("status", {}).get("conditions") or ()
-    return next((each for each in conditions if each["type"] == type_), None)
+    conditions: list[Object] = value.get("status", {}).get("conditions") or []
+    for each in conditions:
+        if each["type"] == type_:
+            return each
+    return None
 
 
 def is_ready(pod: Object) -> bool:

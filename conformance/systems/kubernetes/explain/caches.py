@@ -254,7 +254,7 @@ class Cache(View):
 
     def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         """Note if an index may have more objects under a value than the recording shows."""
-        self.note_lack(self._find_selection_lack(resource, index, value))
+        self.lack = self.lack or self._find_selection_lack(resource, index, value)
 
     def _find_selection_lack(self, resource: Resource, index: Index, value: Hashable) -> str:
         """Return why a selection may have unknown objects, or an empty text."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from math import inf
 from typing import Any, NamedTuple
 
@@ -21,7 +22,7 @@ ALL = "all"
 """Among the custom controllers, it stands for every one."""
 
 
-@dataclass(eq=False, slots=True)
+@dataclass(eq=False)
 class Call:
     """One request. Times are seconds since the epoch, and `place` is a number by which the caller finds it again."""
 
@@ -47,7 +48,7 @@ class Call:
     is_mutated: bool = False
     """Whether admission has changed the write, perhaps in fields that its body does not name."""
 
-    @property
+    @cached_property
     def path(self) -> str:
         """The path of the request, without its query."""
         if self.subresource:
@@ -63,7 +64,7 @@ class Call:
     def is_accepted(self) -> bool:
         return 200 <= self.code < 300
 
-    @property
+    @cached_property
     def base(self) -> int:
         """The resourceVersion that the request requires of its object, or 0."""
         return read_revision(self.body, "preconditions" if self.method == "DELETE" else "metadata")

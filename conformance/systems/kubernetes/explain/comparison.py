@@ -49,6 +49,9 @@ POINTERS = frozenset({"gracePeriodSeconds", "terminationGracePeriodSeconds", "ru
 """Fields whose zero value differs from their absence. Encoders may omit that of any other."""
 MINOR = frozenset({"annotations", "reason", "hints", "preconditions", "propagationPolicy", "terminatingReplicas", "startTime"})
 """A difference only in these proves no violation: they describe, or depend on feature gates or on objects that logs omit."""
+_MAP = dict, type(None)
+_LIST = list, type(None)
+"""An absent map or list equals an empty one."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
 _STRATEGIES = {
     kind.plural: kind.strategy for kind in KINDS if kind.name in ("Pod", "Job", "PersistentVolumeClaim", "PersistentVolume")
@@ -132,13 +135,13 @@ def _select_effective(call: Call, body: Object) -> Object:
 
 def _compare(path: tuple[str, ...], logged: Any, wanted: Any, ignored: frozenset[str]) -> Iterator[Difference]:
     field = path[-1] if path else ""
-    if isinstance(logged, dict | None) and isinstance(wanted, dict | None):
+    if isinstance(logged, _MAP) and isinstance(wanted, _MAP):
         logged = logged or {}
         wanted = wanted or {}
         for name in logged | wanted:
             if logged.get(name) != wanted.get(name) and name not in ignored:
                 yield from _compare((*path, name), logged.get(name), wanted.get(name), ignored)
-    elif isinstance(logged, list | None) and isinstance(wanted, list | None):
+    elif isinstance(logged, _LIST) and isinstance(wanted, _LIST):
         logged = name_items(field, logged or [])
         wanted = name_items(field, wanted or [])
         for name in logged | wanted:
@@ -160,8 +163,9 @@ def _is_equivalent(field: str, logged: Any, wanted: Any) -> bool:
 
 def _is_same_usage(path: tuple[str, ...], logged: Any, wanted: Any) -> bool:
     """Whether a quota's sums are equal. A sum has the notation of its first term, and a cache lists pods in any order."""
-    with suppress(InvalidQuantity):
-        return path[:2] == ("status", "used") and parse(logged).nanos == parse(wanted).nanos
+    if path[:2] == ("status", "used"):
+        with suppress(InvalidQuantity):
+            return parse(logged).nanos == parse(wanted).nanos
     return False
 
 

@@ -24,7 +24,7 @@ These doubts keep an unexplained write from being a violation:
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
@@ -485,7 +485,7 @@ class Explainer:
         if call.method != "POST" or call.subresource:
             recent = cache.list_recent(call.resource, call.key, call.began)
             # The owners name the sync, and an update repeats the unknown fields, which only its response supplies.
-            has_owners = all(known.has(OWNERS) for version in recent if (known := version.knowledge))
+            has_owners = all(known.has(OWNERS) for version in recent if version.lack and (known := version.knowledge))
             if not has_owners or (call.method == "PUT" and not shows_object(call)):
                 cache.note_lack(cache.partial_lack)
         if not self._positions[call] and not store.has_start(call.key.namespace) and not _is_foreign(call, cache):
@@ -592,7 +592,7 @@ def _take_turns(options: Iterator[_Option]) -> Iterator[_Option]:
 
 def _cut_sync(calls: list[Call], pause_s: float) -> list[Call]:
     """Return as many of the first calls as one sync can have sent."""
-    updates: Counter[Hashable] = Counter()
+    updates: dict[Hashable, int] = defaultdict(int)
     ended = calls[0].ended
     for count, call in enumerate(calls):
         if call.method == "PUT" and call.is_accepted:

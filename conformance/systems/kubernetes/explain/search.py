@@ -169,8 +169,10 @@ class Search:
 
     def _pin(self, first: Call) -> frozenset[Omission]:
         """Return the versions that the cache cannot have had, because the first write replaces an earlier one."""
+        if self._base <= 0:
+            return frozenset()
         recent = self.cache.store.list_recent(first.resource, first.key, self.cache.since, self.cache.until)
-        return frozenset((first.resource, version) for version in recent if 0 < self._base < version.low)
+        return frozenset((first.resource, version) for version in recent if self._base < version.low)
 
     def _may_be_cached(self, call: Call) -> bool:
         if call.ended < self.cache.until:

@@ -394,13 +394,12 @@ class Store:
     ) -> list[Version]:
         """Return the versions that may have been the latest between two times, the newest first."""
         versions = self.list_versions(resource, key, digest)
-        count = bisect_left(versions, until, key=_get_began)
-        if count and versions[count - 1].ended < since:
-            return [versions[count - 1]]  # Most objects that a sync reads have not changed lately.
+        index = bisect_left(versions, until, key=_get_began)
         recent = []
-        for index in reversed(range(count)):
-            recent.append(versions[index])
-            if versions[index].ended < since:
+        while index:
+            index -= 1
+            recent.append(version := versions[index])
+            if version.ended < since:
                 break
         return recent
 

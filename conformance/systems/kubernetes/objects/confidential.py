@@ -127,7 +127,7 @@ class Concealer:
     def _conceal(self, value: Any, keys: Field, kind: str, *, is_item: bool = False) -> Any:
         if isinstance(value, dict):
             return self._conceal_members(value, keys, kind)
-        if isinstance(value, list | tuple):
+        if isinstance(value, (list, tuple)):
             return [self._conceal(item, keys, kind, is_item=True) for item in value]
         if value is None or value == "" or isinstance(value, bool):
             return value

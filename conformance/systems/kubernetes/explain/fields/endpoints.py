@@ -5,11 +5,13 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from itertools import product
+from functools import lru_cache
+from itertools import product, starmap
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Bound, Difference
 from kubeproof.conformance.systems.kubernetes.explain.addresses import is_ipv6, read_address
+from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_write, name_items
 from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence, Undetermined, index_by_uid
 from kubeproof.conformance.systems.kubernetes.explain.fields.isolation import choose_nearest, create_alone
@@ -33,35 +35,40 @@ CONTROLLERS = {ENDPOINTS: ENDPOINTS_OF_SERVICES, ENDPOINT_SLICES: endpoint_slice
 
 
 class _Endpoint(NamedTuple):
-    """An endpoint or address in a write. `group` is the slice or the subset that has it, with its ports."""
+    """An endpoint or address in a write. `ports` are those of its slice or subset, by their part of a path."""
 
-    evidence: Evidence
     path: Field
     value: Object
-    group: Object
+    ports: dict[str, Object]
+    pod: Key
+    uid: str
 
-    def list_pods(self, *fields: Field) -> list[Object]:
-        target = self.value["targetRef"]
-        key = Key(self.evidence.call.key.namespace, target["name"])
-        return self.evidence.list_values(PODS, key, *fields, uid=target.get("uid", ""))
+    def list_pods(self, evidence: Evidence, *fields: Field) -> list[Object]:
+        return evidence.list_values(PODS, self.pod, *fields, uid=self.uid)
 
-    def expect(self, field: Field, possible: Iterable[object]) -> Iterator[Difference]:
+    def expect(self, field: Field, possible: Iterable[object]) -> list[Difference]:
+        """Return a field if it has none of some values. These are only computed up to the first that it has."""
         logged = at(self.value, *field)
-        values = [*possible]
-        if (logged or None) not in [value or None for value in values]:
-            yield Difference((*self.path, *field), logged, values[0])
+        others = []
+        for value in possible:
+            if (value or None) == (logged or None):
+                return []
+            others.append(value)
+        return [Difference((*self.path, *field), logged, others[0])]
 
 
 def check_endpoints(evidence: Evidence) -> Iterator[Difference]:
     """Check the fields of each listed endpoint that follow from its pod and its Service."""
-    for endpoint, check in product(_list_endpoints(evidence), _CHECKS[evidence.call.resource]):
-        with suppress(Undetermined):
-            yield from check(endpoint)
+    for endpoint, check in product(_list_endpoints(evidence.call), _CHECKS[evidence.call.resource]):
+        try:
+            yield from check(endpoint, evidence)
+        except Undetermined:
+            continue
 
 
 def check_zones(evidence: Evidence) -> Iterator[Difference]:
     """Check the zone of each endpoint in a slice. It alone depends on a node, whose edits many policies omit."""
-    for endpoint in _list_endpoints(evidence):
+    for endpoint in _list_endpoints(evidence.call):
         with suppress(Undetermined):
             nodes = evidence.list_states(NODES, Key("", endpoint.value.get("nodeName", "")), LABELS)
             yield from endpoint.expect(("zone",), [at(node, *LABELS, ZONE) for node in nodes])
@@ -85,7 +92,7 @@ def check_omitted(evidence: Evidence) -> Iterator[Difference]:
         return
     if call.resource == ENDPOINT_SLICES and not _is_only_slice(evidence):
         return
-    listed = {at(endpoint.value, "targetRef", "name") for endpoint in _list_endpoints(evidence)}
+    listed = {endpoint.pod.name for endpoint in _list_endpoints(call)}
     label = min(_list_services(evidence)[0]["spec"]["selector"].items())
     for key in evidence.select_keys(PODS, by_label, (call.key.namespace, *label)):
         with suppress(Undetermined):
@@ -98,13 +105,13 @@ def list_uncaused_ports(evidence: Evidence) -> Iterator[Difference]:
     """Yield the ports that differ from those in the last write, although their Service was not written."""
     call = evidence.call
     if earlier := next(evidence.iter_earlier_witnesses(), None):
-        old = _index_ports(earlier)
-        for pod, (endpoint, ports) in _index_ports(evidence).items():
+        if not all(each.seems_steady(SERVICES, _find_service(call), call.began) for each in (earlier, evidence)):
+            return
+        old = _index_ports(earlier.call)
+        for pod, (endpoint, ports) in _index_ports(call).items():
             if pod not in old:
                 continue
             _, former_ports = old[pod]
-            if not all(each.seems_steady(SERVICES, _find_service(evidence), call.began) for each in (earlier, evidence)):
-                return
             if ports != former_ports:
                 yield Difference((*endpoint.path[:-2], "ports"), sorted(ports), sorted(former_ports))
 
@@ -115,20 +122,19 @@ def list_disputed_addresses(evidence: Evidence) -> Iterator[Difference]:
     These may be of any Service, and of either controller. The rarer address is the suspect, and in a tie both are.
     """
     if evidence.store.has_kubelets:
-        for endpoint in _list_endpoints(evidence):
+        for endpoint in _list_endpoints(evidence.call):
             with suppress(Undetermined):
-                yield from _compare_listings(endpoint)
+                yield from _compare_listings(endpoint, evidence)
 
 
-def _compare_listings(endpoint: _Endpoint) -> Iterator[Difference]:
-    evidence = endpoint.evidence
+def _compare_listings(endpoint: _Endpoint, evidence: Evidence) -> Iterator[Difference]:
     store = evidence.store
     target = endpoint.value["targetRef"]
     address = read_address(endpoint.value)
     listings = store.listed_addresses.get((target.get("uid"), is_ipv6(address)), {})
     if len(listings) < 2:
         return
-    period = evidence.find_steady_period(PODS, Key(evidence.call.key.namespace, target["name"]), *ADDRESSES)
+    period = evidence.find_steady_period(PODS, endpoint.pod, *ADDRESSES)
     count, other = max((_count_witnesses(store, times, *period), other) for other, times in listings.items() if other != address)
     if count and count >= _count_witnesses(store, listings.get(address, ()), *period):
         field = "ip" if "ip" in endpoint.value else "addresses"
@@ -142,20 +148,19 @@ def _count_witnesses(store: Store, times: Sequence[float], since: float, until: 
     return sum(time - store.find_longest_lag(time) > since for time in within)
 
 
-def _index_ports(evidence: Evidence) -> dict[tuple[str, str], tuple[_Endpoint, set[int]]]:
+def _index_ports(call: Call) -> dict[tuple[str, str], tuple[_Endpoint, set[int]]]:
     """Return an endpoint for the name and the uid of each pod, with its ports in all subsets."""
     found: dict[tuple[str, str], tuple[_Endpoint, set[int]]] = {}
-    for endpoint in _list_endpoints(evidence):
-        target = endpoint.value["targetRef"]
-        _, ports = found.setdefault((target["name"], target.get("uid")), (endpoint, set()))
-        ports.update(port.get("port", 0) for port in items(endpoint.group, "ports"))
+    for endpoint in _list_endpoints(call):
+        _, ports = found.setdefault((endpoint.pod.name, endpoint.uid), (endpoint, set()))
+        ports.update([port.get("port", 0) for port in endpoint.ports.values()])
     return found
 
 
 def _is_only_slice(evidence: Evidence) -> bool:
     """Whether an updated slice has all endpoints of its Service. A sync creates slices before it updates any (finalize)."""
     call = evidence.call
-    label = call.key.namespace, SERVICE_NAME, _find_service(evidence).name
+    label = call.key.namespace, SERVICE_NAME, _find_service(call).name
     is_alone = evidence.select_keys(ENDPOINT_SLICES, by_label, label) == [call.key]
     for service in _list_services(evidence):
         is_alone &= not is_deleted(service) and service["spec"].get("ipFamilies") == [call.body["addressType"]]
@@ -176,25 +181,32 @@ def _has_served(evidence: Evidence, key: Key) -> bool:
     return True
 
 
-def _list_endpoints(evidence: Evidence) -> Iterator[_Endpoint]:
-    body = evidence.call.body
+@lru_cache(maxsize=8)
+def _list_endpoints(call: Call) -> Sequence[_Endpoint]:
+    """Return the endpoints that name a pod. Each check of a write asks for them, and so do those of the next one."""
+    body = call.body
     groups: dict[Field, Object] = {(): body}
     groups |= {("subsets", name): subset for name, subset in name_items("subsets", items(body, "subsets")).items()}
-    for (path, group), field in product(groups.items(), ("endpoints", "addresses", "notReadyAddresses")):
-        for name, value in name_items(field, items(group, field)).items():
-            if at(value, "targetRef", "name"):
-                yield _Endpoint(evidence, (*path, field, name), value, group)
+    endpoints = []
+    for path, group in groups.items():
+        ports = name_items("ports", items(group, "ports"))
+        for field in ("endpoints", "addresses", "notReadyAddresses"):
+            for name, value in name_items(field, items(group, field)).items():
+                if pod := at(value, "targetRef", "name"):
+                    uid = value["targetRef"].get("uid", "")
+                    endpoints.append(_Endpoint((*path, field, name), value, ports, Key(call.key.namespace, pod), uid))
+    return endpoints
 
 
-def _find_service(evidence: Evidence) -> Key:
-    call = evidence.call
+@lru_cache(maxsize=8)
+def _find_service(call: Call) -> Key:
     if call.resource == ENDPOINTS:
         return call.key
     return Key(call.key.namespace, labels_of(call.body).get(SERVICE_NAME, ""))
 
 
 def _list_services(evidence: Evidence, *fields: Field) -> list[Object]:
-    states = evidence.list_values(SERVICES, _find_service(evidence), SPEC, *fields)
+    states = evidence.list_values(SERVICES, _find_service(evidence.call), SPEC, *fields)
     if not all(map(services.selects_pods, states)):
         raise Undetermined
     return states
@@ -211,61 +223,64 @@ def _selects(service: Object, pod: Object) -> bool:
     return bool(service["spec"]["selector"].items() <= labels_of(pod).items())
 
 
-def _check_identity(endpoint: _Endpoint) -> Iterator[Difference]:
-    if keys := endpoint.evidence.select_keys(PODS, index_by_uid, at(endpoint.value, "targetRef", "uid")):
+def _check_identity(endpoint: _Endpoint, evidence: Evidence) -> Iterator[Difference]:
+    if keys := evidence.select_keys(PODS, index_by_uid, at(endpoint.value, "targetRef", "uid")):
         yield from endpoint.expect(("targetRef", "name"), [key.name for key in keys])
-    references = [*map(services.reference, endpoint.list_pods())]
-    for name in ("kind", "namespace", "uid"):
-        yield from endpoint.expect(("targetRef", name), [reference[name] for reference in references])
-    yield from endpoint.expect(("nodeName",), [at(pod, *NODE_NAME) for pod in endpoint.list_pods(NODE_NAME)])
+    pods = endpoint.list_pods(evidence)
+    if endpoint.value["targetRef"] not in map(services.reference, pods):
+        for name in ("kind", "namespace", "uid"):
+            yield from endpoint.expect(("targetRef", name), [services.reference(pod)[name] for pod in pods])
+    yield from endpoint.expect(("nodeName",), (at(pod, *NODE_NAME) for pod in endpoint.list_pods(evidence, NODE_NAME)))
 
 
-def _check_address(endpoint: _Endpoint) -> Iterator[Difference]:
-    possible = [services.addresses(pod, family) for pod in endpoint.list_pods(*ADDRESSES) for family in ("IPv4", "IPv6")]
+def _check_address(endpoint: _Endpoint, evidence: Evidence) -> list[Difference]:
+    possible = starmap(services.addresses, product(endpoint.list_pods(evidence, *ADDRESSES), ("IPv4", "IPv6")))
     if "ip" in endpoint.value:
-        return endpoint.expect(("ip",), [next(iter(addresses), None) for addresses in possible])
+        return endpoint.expect(("ip",), (next(iter(addresses), None) for addresses in possible))
     return endpoint.expect(("addresses",), possible)
 
 
-def _check_selected(endpoint: _Endpoint) -> Iterator[Difference]:
-    pairs = product(_list_services(endpoint.evidence), endpoint.list_pods(LABELS))
-    if not any(_selects(service, pod) for service, pod in pairs):
+def _check_selected(endpoint: _Endpoint, evidence: Evidence) -> Iterator[Difference]:
+    pairs = product(_list_services(evidence), endpoint.list_pods(evidence, LABELS))
+    if not any(starmap(_selects, pairs)):
         yield Difference(endpoint.path, endpoint.value, None)
 
 
-def _check_ports(endpoint: _Endpoint) -> Iterator[Difference]:
+def _check_ports(endpoint: _Endpoint, evidence: Evidence) -> list[Difference]:
     possible = []
-    for service in _list_services(endpoint.evidence):
-        pods = endpoint.list_pods() if has_named_ports(service) else [{}]
+    wrong = endpoint.ports
+    for service in _list_services(evidence):
+        pods = endpoint.list_pods(evidence) if has_named_ports(service) else [{}]
         for pod, with_sidecars in product(pods, (True, False)):
             possible += services.ports(service, pod, with_sidecars=with_sidecars)
-    for name, port in name_items("ports", items(endpoint.group, "ports")).items():
-        if possible and {"name": ""} | port not in possible:
-            yield Difference((*endpoint.path[:-2], "ports", name), port, None)
+            wrong = {name: port for name, port in wrong.items() if {"name": ""} | port not in possible}
+            if not wrong:
+                return []
+    return [Difference((*endpoint.path[:-2], "ports", name), port, None) for name, port in wrong.items() if possible]
 
 
-def _check_serving(endpoint: _Endpoint) -> Iterator[Difference]:
-    return endpoint.expect(("conditions", "serving"), map(is_ready, endpoint.list_pods(CONDITIONS)))
+def _check_serving(endpoint: _Endpoint, evidence: Evidence) -> list[Difference]:
+    return endpoint.expect(("conditions", "serving"), map(is_ready, endpoint.list_pods(evidence, CONDITIONS)))
 
 
-def _check_terminating(endpoint: _Endpoint) -> Iterator[Difference]:
-    return endpoint.expect(("conditions", "terminating"), map(is_deleted, endpoint.list_pods(DELETION)))
+def _check_terminating(endpoint: _Endpoint, evidence: Evidence) -> list[Difference]:
+    return endpoint.expect(("conditions", "terminating"), map(is_deleted, endpoint.list_pods(evidence, DELETION)))
 
 
-def _check_ready(endpoint: _Endpoint) -> Iterator[Difference]:
+def _check_ready(endpoint: _Endpoint, evidence: Evidence) -> list[Difference]:
     serves = bool(at(endpoint.value, "conditions", "serving")) and not at(endpoint.value, "conditions", "terminating")
-    possible = [publishes or serves for publishes in _may_publish_unready(endpoint.evidence)]
+    possible = [publishes or serves for publishes in _may_publish_unready(evidence)]
     return endpoint.expect(("conditions", "ready"), possible)
 
 
-def _check_list(endpoint: _Endpoint) -> Iterator[Difference]:
+def _check_list(endpoint: _Endpoint, evidence: Evidence) -> Iterator[Difference]:
     """Check whether an address is among the ready ones."""
-    pairs = product(_may_publish_unready(endpoint.evidence), endpoint.list_pods(CONDITIONS))
-    if (endpoint.path[-2] == "addresses") not in {publishes or is_ready(pod) for publishes, pod in pairs}:
+    pairs = product(_may_publish_unready(evidence), endpoint.list_pods(evidence, CONDITIONS))
+    if (endpoint.path[-2] == "addresses") not in (publishes or is_ready(pod) for publishes, pod in pairs):
         yield Difference(endpoint.path, endpoint.value, None)
 
 
-_Check = Callable[[_Endpoint], Iterator[Difference]]
+_Check = Callable[[_Endpoint, Evidence], Iterable[Difference]]
 _COMMON: tuple[_Check, ...] = (_check_identity, _check_address, _check_selected, _check_ports)
 _CHECKS = {
     ENDPOINTS: (*_COMMON, _check_list),

@@ -25,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.filters import Filter
 from kubeproof.conformance.systems.kubernetes.objects.partial import (
+    ANYTHING,
     DELETION,
     GENERATION,
     JOB_TEMPLATE,
@@ -38,6 +39,8 @@ from kubeproof.conformance.systems.kubernetes.objects.partial import (
 from kubeproof.impl.client.requests import PODS, Object, Resource
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.client.view import Index, Key
+
+_ALL_FIELDS = (ANYTHING,)
 
 
 class Undetermined(Exception):
@@ -104,14 +107,16 @@ class Evidence:
         """Whether it rules out states of any object that other evidence for the same write allows."""
         return self.since > other.since or self._may_lack_writes < other._may_lack_writes
 
-    def list_states(self, resource: Resource, key: Key, *fields: Field) -> list[Object | None]:
+    def list_states(self, resource: Resource, key: Key, *fields: Field) -> Sequence[Object | None]:
         """Return each state that the sync may have read, with None for an absence. Only `fields` are reliable in them."""
-        query = resource, key, fields
-        if query not in self._states:
-            self._states[query] = self._collect_states(resource, key, fields)
-        return [*self._states[query]]
+        states = self._states.get((resource, key, _ALL_FIELDS)) or self._states.get((resource, key, fields))
+        if states is None:
+            states, is_whole = self._collect_states(resource, key, fields)
+            self._states[resource, key, _ALL_FIELDS if is_whole else fields] = states
+        return states
 
-    def _collect_states(self, resource: Resource, key: Key, fields: Sequence[Field]) -> list[Object | None]:
+    def _collect_states(self, resource: Resource, key: Key, fields: Sequence[Field]) -> tuple[list[Object | None], bool]:
+        """Return the states for some fields, and whether all other fields are reliable in them, too."""
         store = self.store
         versions = store.list_versions(resource, key)
         is_unchanged = self.is_unchanged(resource, key)
@@ -122,25 +127,27 @@ class Evidence:
             cache.get(resource, key)
             if cache.lack or cache.presumes:
                 raise Undetermined
-            return [None]
+            return [None], True
         recent = store.list_recent(resource, key, self.since, self._until)
         states = [*_recover(recent, fields)]
-        if self._predates_logs and not self._is_new(key, states) and not _have_first_spec(states, fields):
+        lacks_past = self._predates_logs and not self._is_new(key, states)
+        if lacks_past and not _have_first_spec(states, fields):
             raise Undetermined
-        needs_writers = resource == PODS and overlap(fields, [STATUS, NODE_NAME, DELETION]) and not is_unchanged
-        if needs_writers and not all(map(self._is_followed, states)):
+        lacks_writer = resource == PODS and not is_unchanged and not all(map(self._is_followed, states))
+        if lacks_writer and overlap(fields, [STATUS, NODE_NAME, DELETION]):
             raise Undetermined
         if not recent or (recent[-1].ended >= self.since and recent[-1].call.is_logged):
             states.append(None)
-        return states
+        return states, not (lacks_past or lacks_writer or any(version.lack for version in recent))
 
     def list_values(self, resource: Resource, key: Key, *fields: Field, uid: str = "") -> list[Object]:
         """Return the states of an object that the sync must have found. The write may name its uid."""
         values = [*filter(None, self.list_states(resource, key, *fields))]
-        named = [value for value in values if value["metadata"]["uid"] == uid]
-        if not values or (self._predates_logs and not named and not self.store.has_start(key.namespace)):
+        if named := [value for value in values if value["metadata"]["uid"] == uid]:
+            return named
+        if not values or (self._predates_logs and not self.store.has_start(key.namespace)):
             raise Undetermined  # Another object may have had the name before the logs.
-        return named or values
+        return values
 
     def is_unchanged(self, resource: Resource, key: Key) -> bool:
         """Whether a snapshot shows that an object has had no write from the start of the logs to the sync."""
@@ -284,9 +291,8 @@ def _recover(versions: Iterable[Version], fields: Sequence[Field]) -> Iterator[O
     """Yield the values of some versions, the newest first, if some fields of them are known. A first spec has no earlier one."""
     later = None
     for version in versions:
-        is_same_object = at(later, "metadata", "uid") == at(version.value, "metadata", "uid")
         if not version.lack or ((known := version.knowledge) and known.has(*fields)):
             later = version.value
-        elif not (is_same_object and _have_first_spec([later], fields)):
+        elif at(later, "metadata", "uid") != at(version.value, "metadata", "uid") or not _have_first_spec([later], fields):
             raise Undetermined
         yield later

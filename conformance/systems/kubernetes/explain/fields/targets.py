@@ -50,7 +50,7 @@ def check_node(evidence: Evidence) -> Iterator[Difference]:
         if (NODES, "status") not in evidence.store.written:
             # The policy may omit the kubelet's reports of further capacity, so the pod's requests prove nothing.
             pods = [state | {"spec": state["spec"] | NO_REQUESTS} for state in pods]
-        if not any(list_possible_nodes(PodInfo(state), [node]) for state in pods for node in nodes):
+        if not any(list_possible_nodes(PodInfo(state), [ObjectInfo(node)]) for state in pods for node in nodes):
             yield Difference(TARGET, name, Bound("a node that the pod fits"))
 
 

@@ -281,7 +281,7 @@ def _find_preemptor(attempt: Attempt, pod: PodInfo) -> PodInfo | None:
     for waiting in map(index_decisions(view.store).parse_pod, view.select(PODS, by_node, "")):
         if waiting.priority > pod.priority and _is_queued(waiting):
             _note_limits(attempt, waiting)
-            if node is None or list_possible_nodes(waiting, [node]):
+            if node is None or list_possible_nodes(waiting, [ObjectInfo(node)]):
                 preemptors.append(waiting)
     # Each gets its likeliest snapshot before any gets its second.
     for snapshots in zip_longest(*[list_snapshots(attempt, preemptor) for preemptor in preemptors]):
@@ -351,7 +351,7 @@ def _may_fit(attempt: Attempt, pod: PodInfo, name: str) -> bool:
     if _has_waited_for_volumes(attempt, pod):
         return True
     node = attempt.view.get(NODES, Key("", name))
-    return bool(node and list_possible_nodes(pod, [node]))
+    return bool(node and list_possible_nodes(pod, [ObjectInfo(node)]))
 
 
 # ---- writes that never came

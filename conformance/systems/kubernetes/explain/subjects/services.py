@@ -116,10 +116,9 @@ def _start_mirroring(attempt: Attempt) -> Steps:
     return attempt.reconcile(ENDPOINT_SLICE_MIRRORING._replace(reconcile=steered))
 
 
-def _find_service_keys(call: Call, store: Store) -> Iterator[Key]:
-    for metadata in list_metadata(call, store):
-        if name := (metadata.get("labels") or {}).get(SERVICE_NAME):
-            yield Key(call.key.namespace, name)
+def _find_service_keys(call: Call, store: Store) -> list[Key]:
+    names = [(metadata.get("labels") or {}).get(SERVICE_NAME) for metadata in list_metadata(call, store)]
+    return [Key(call.key.namespace, name) for name in dict.fromkeys(names) if name]
 
 
 def _find_endpoints_key(call: Call, _store: Store) -> Iterator[Key]:

@@ -75,12 +75,21 @@ class Decisions:
                     insort(self._evictions.setdefault(node, []), call.began)
         self._times = sorted(call.began for calls in self.bindings.values() for call in calls)
         self._pods: dict[int, PodInfo] = {}
+        self._nodes: dict[str, ObjectInfo] = {}
 
     def parse_pod(self, value: Object) -> PodInfo:
         """Return the same PodInfo for each use of a version, since plugins remember in it what they have computed."""
         if id(value) not in self._pods:
             self._pods[id(value)] = PodInfo(value)
         return self._pods[id(value)]
+
+    def parse_node(self, value: Object) -> ObjectInfo:
+        """Return the same ObjectInfo for a node as the last time, unless this is another version of it."""
+        name = value["metadata"]["name"]
+        node = self._nodes.get(name)
+        if node is None or node.object is not value:
+            node = self._nodes[name] = ObjectInfo(value)
+        return node
 
     def find_first_eviction(self, node: str, since: float) -> float:
         """Return when the scheduler has first written a victim on a node after a time, or infinity."""
@@ -135,15 +144,17 @@ def list_snapshots(attempt: Attempt, pod: PodInfo, node: str = "") -> Iterator[S
 
 def _list_true_snapshots(attempt: Attempt, pod: PodInfo, node: str) -> Iterator[Snapshot]:
     view = attempt.view
-    parse = index_decisions(view.store).parse_pod
+    decisions = index_decisions(view.store)
+    parse = decisions.parse_pod
     scopes = _list_scopes(pod)
     if node and not scopes:
         # Further pods cannot make room, so assumptions do not matter.
         pods = {other.key: other for other in map(parse, _read_pods(view, pod, [node])) if other.node_name}
         names = dict.fromkeys([node, *[other.node_name for other in pods.values()]])
-        yield _make_snapshot(attempt, filter(None, [view.get(NODES, Key("", name)) for name in names]), pods.values())
+        nodes = [decisions.parse_node(value) for name in names if (value := view.get(NODES, Key("", name)))]
+        yield _make_snapshot(attempt, nodes, pods.values())
         return
-    nodes = view.all(NODES)
+    nodes = [*map(decisions.parse_node, view.all(NODES))]
     values = _read_pods(view, pod, [node] if node else ["", *list_possible_nodes(pod, nodes)])
     for namespace in scopes:
         values += view.select(PODS, by_namespace, namespace) if namespace else view.all(PODS)
@@ -183,9 +194,9 @@ def _find_scope(term: Object, namespace: str) -> str:
     return "" if term.keys() & {"namespaces", "namespaceSelector"} else namespace
 
 
-def list_possible_nodes(pod: PodInfo, nodes: Iterable[Object]) -> list[str]:
+def list_possible_nodes(pod: PodInfo, nodes: Sequence[ObjectInfo]) -> list[str]:
     """Return the nodes on which a pod would fit if they were empty. The pods of the others do not affect the decision."""
-    empty = Snapshot.of([ObjectInfo(node) for node in nodes])
+    empty = Snapshot.of(nodes)
     rejections = all_rejections(NODE_FILTERS, pod, empty)
     return [name for name in empty.nodes if name not in rejections or name == pod.nominated_node]
 
@@ -238,8 +249,8 @@ def _assume(pod: PodInfo, node: str | None) -> PodInfo:
     return PodInfo({**pod.object, "spec": {**pod.spec, "nodeName": node}}) if node else pod
 
 
-def _make_snapshot(attempt: Attempt, nodes: Iterable[Object], pods: Iterable[PodInfo]) -> Snapshot:
-    placed = Snapshot.of([ObjectInfo(node) for node in nodes], pods)
+def _make_snapshot(attempt: Attempt, nodes: Sequence[ObjectInfo], pods: Iterable[PodInfo]) -> Snapshot:
+    placed = Snapshot.of(nodes, pods)
     written = [call.key for call in attempt.calls if call.method == "PUT"]
     return _LazySnapshot(placed, PreferringView(attempt.view, written))
 

@@ -1,6 +1,7 @@
 """Writes that a log cannot decide: what they cost, and how a pass names them. The oracle is the search that skips nothing."""
 
 import lzma
+from collections import Counter
 from copy import deepcopy
 
 import pytest
@@ -8,8 +9,10 @@ import pytest
 from kubeproof.conformance.check import check_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.explain import engine
+from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.logs import explanations
+from kubeproof.impl.client.requests import PODS
 from tests.conformance.systems.kubernetes.explain.test_dependence import check, record_running
 from tests.conformance.systems.kubernetes.logs.test_explanations import record, select
 from tests.recorded import find_recording, skip_without
@@ -32,6 +35,20 @@ def test_no_cache_is_searched_for_a_write_that_needs_an_unknown_object(monkeypat
     short, full = accounts
     assert short.counts == full.counts
     assert short.syncs < full.syncs
+
+
+def test_the_checks_of_a_write_collect_the_states_of_a_known_pod_once(monkeypatch):
+    collect = Evidence._collect_states
+    collected = Counter()
+
+    def count(evidence, resource, key, fields):
+        states = collect(evidence, resource, key, fields)
+        collected[evidence, key] += resource == PODS
+        return states
+
+    monkeypatch.setattr(Evidence, "_collect_states", count)
+    check([event for event in record() if event["objectRef"]["resource"] != "nodes"])
+    assert max(collected.values()) == 1
 
 
 def test_a_pass_names_the_deletions_that_it_could_not_decide():
