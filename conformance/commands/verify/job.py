@@ -24,7 +24,7 @@ from kubeproof.conformance.commands.options import InvalidOptions, reject_option
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.commands.verify.entries import Entry, list_entries, make_entry_jobs, takes_release
-from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties
+from kubeproof.conformance.commands.verify.manifests import check_entries, list_skippable_properties, load_engine
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.outputs import require_safe_outputs
 from kubeproof.conformance.commands.verify.parts import select_parts
@@ -58,6 +58,8 @@ class Verification:
 
     def __init__(self, project: Project, options: VerifyOptions, execution: Execution, outputs: Sequence[Output] = ()) -> None:
         require_safe_outputs(project, outputs)
+        if project.manifests:
+            load_engine()
         self.time_limit = project.time_limit if options.time_limit is None else options.time_limit
         self.memory_limit = options.memory_limit or project.memory_limit
         self.limits = Limits(self.time_limit, self.memory_limit, is_for_all=True).restart

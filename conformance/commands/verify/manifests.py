@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -37,6 +38,12 @@ BASE_SUBJECT = "--base"
 """The subject of the result that says which applications differ from the base."""
 RunOthers = Callable[[], Sequence[Result]]
 """Runs the entries of other commands, unless they have run, and returns their results."""
+
+
+def load_engine() -> None:
+    """Import the modules that check manifests. That takes seconds, which would use up a short time limit before any check."""
+    for name in ("commands.verify.demands", "manifests.checking", "manifests.searches"):
+        import_module(f"kubeproof.conformance.{name}")
 
 
 def check_entries(project: Project, given: VerifyOptions, execution: Execution, run_others: RunOthers) -> list[Result]:

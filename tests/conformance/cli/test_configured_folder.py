@@ -2,6 +2,8 @@
 
 import json
 import os
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -199,6 +201,17 @@ def test_an_invariant_must_see_what_it_asks_about_in_some_application(kinds, key
     write({"kubeproof.toml": entries + rule + keys, "deploy/web.yaml": WEB, "other/all.yaml": dump(*other)})
     actual, output = verify("verify")
     assert (actual, "checked in no application" in output) == (code, code == 2)
+
+
+def test_a_time_limit_is_not_spent_on_loading_the_engine():
+    program = (
+        "import sys; from kubeproof.conformance.cli.main import cli; from kubeproof.conformance.commands.verify import job;"
+        "limits = job.Limits; job.Limits = lambda *a, **k: print(*sys.modules) or limits(*a, **k);"
+        "cli.main(['verify', '--jobs', '1'], standalone_mode=False)"
+    )
+    write({"kubeproof.toml": ENTRY, "deploy/web.yaml": WEB})
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
+    assert "kubeproof.conformance.manifests.checking" in done.stdout.partition("\n")[0].split()
 
 
 def test_a_table_that_is_nested_too_deeply_is_invalid():
