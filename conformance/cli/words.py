@@ -42,6 +42,8 @@ FIRST_WORDS = {
 }
 LABELS = {
     "-->": "This is the line of your input to change, or the line of a log that shows the problem.",
+    "extent": "This says how much a pass has checked, such as the number of states, or of the properties that the input has "
+    "data for. `scope:` names the most important things that were not checked.",
     "why": "This is the cause of the problem, or the numbered steps that lead to it.",
     "when": "These are the failures of which each is enough to cause the hazard, and how long they must last.",
     "harm": "This says what the hazard does to your workload, and whether Kubernetes repairs that by itself.",

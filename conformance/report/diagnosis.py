@@ -115,6 +115,12 @@ class Diagnosis(Struct, frozen=True, omit_defaults=True):
     """The first word if there is no problem, or if a pass has an `opening`."""
     opening: tuple[str, ...] = ()
     """The lines of `passed` or `scope` with which a pass starts, even above warnings, since less was checked than was asked."""
+    partial: tuple[str, ...] = ()
+    """Among several inputs, the name and the counts of each for which some properties were not checked."""
+
+    def list_extent(self) -> list[str]:
+        """Return how much was checked, which a pass says at its top."""
+        return [*filter(None, (", ".join(self.counts), *self.partial))]
 
 
 def make_table(rows: Iterable[Iterable[str]], title: str = "", *, heads: int = 1, right: Iterable[int] = ()) -> Table:
@@ -136,6 +142,7 @@ def merge(diagnoses: Sequence[Diagnosis]) -> Diagnosis:
         patch=tuple(line for patch in dict.fromkeys(each.patch for each in diagnoses) for line in patch),
         heading=headings.pop() if len(headings) == 1 else Heading.HOLDS,
         opening=_keep_once(each.opening for each in diagnoses),
+        partial=_keep_once(each.partial for each in diagnoses),
     )
 
 
@@ -158,6 +165,7 @@ def name_input(diagnosis: Diagnosis, name: str) -> Diagnosis:
         tables=tuple(map(name_table, diagnosis.tables)),
         passed=prefix(diagnosis.passed),
         scope=prefix(diagnosis.scope),
+        partial=prefix(diagnosis.partial),
         notes=tuple(map(name_note, diagnosis.notes)),
     )
 

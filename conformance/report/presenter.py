@@ -19,7 +19,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
-from kubeproof.conformance.run.properties import format_property_counts
+from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 if TYPE_CHECKING:
@@ -172,7 +172,9 @@ class Presenter(Generic[DetailsT_co]):
         for presenter, part in zip(presenters, parts, strict=True):
             scope = tuple(text for text in part.scope if text not in shared)
             size = Note("sizes", (", ".join(part.counts),) if part.counts else ())
-            named.append(name_input(structs.replace(part, scope=scope, notes=(*part.notes, size)), presenter.page_title))
+            partial = size.lines if list_unchecked(presenter.result) else ()
+            own = structs.replace(part, scope=scope, notes=(*part.notes, size), partial=partial)
+            named.append(name_input(own, presenter.page_title))
         return structs.replace(merge(named), counts=list_joint_counts(presenters))
 
     def list_problems(self) -> Iterable[Problem]:
@@ -279,6 +281,10 @@ class Presenter(Generic[DetailsT_co]):
         if self.run:
             return draw_run(self.run, steps, get_line(self.result), is_fresh=True)
         return Picture()
+
+    def draw_hazards(self) -> Iterable[tuple[ExploredHazard, Picture, list[Evidence]]]:
+        """Return each hazard that has steps of its own, with its picture and these steps."""
+        return ()
 
 
 AnyPresenter = Presenter[Details]

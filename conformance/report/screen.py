@@ -9,6 +9,7 @@
     scope:  what was assumed or not checked
     FAILED: 1 problem (counts, time). -v: what that adds
 
+The first block of a pass says how much was checked, after `extent:`.
 All text is escaped here, since an input may contain terminal sequences.
 """
 
@@ -49,11 +50,12 @@ def format_screen(
     blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems if is_verbose or not problem.is_common]
     if not is_verbose and (common := [problem for problem in problems if problem.is_common]):
         blocks.append(format_problem(_join_common(common)))
-    if opening:
+    if not (has_failed or opening or problems):
+        opening, passed = tuple(passed), []
+    if opening or not blocks:
         blocks.insert(0, _put_after(f"{format_heading(diagnosis.heading)}  ", opening))
-    elif passed and not problems and not has_failed:
-        blocks.append(_put_after(f"{format_heading(diagnosis.heading)}  ", passed))
-        passed = []
+    if not has_failed:
+        blocks[0] += _label("extent:", _shorten(diagnosis.list_extent(), is_verbose=is_verbose))
     blocks += map(format_table, diagnosis.tables)
     if is_verbose:
         blocks += map(_format_note, diagnosis.notes)

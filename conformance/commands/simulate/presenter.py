@@ -109,6 +109,7 @@ class SimulationPresenter(Presenter[SimulationDetails]):
             passed=tuple(passed),
             scope=tuple(dict.fromkeys(text for presenter in presenters for text in presenter.list_scope())),
             notes=(Note("each run", diagnosis.passed), *diagnosis.notes),
+            partial=(),  # The runs differ only in their seeds, so the scope tells once what they lack.
         )
 
     def list_problems(self) -> Iterator[Problem]:
