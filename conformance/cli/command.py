@@ -1,4 +1,4 @@
-"""The class of all commands, which gives them the same help, and the same treatment of repeated options and wrong files.
+"""The class of all commands, which gives them the same help, and the same treatment of repeated options and wrong input.
 
 The help has a command's own options first, then the common ones. Only `kubeproof help --all COMMAND` lists the options that
 few users need.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from copy import copy
 from os import PathLike
 from typing import TYPE_CHECKING, Any
@@ -19,7 +19,7 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.wrong_files import Misfit
@@ -55,7 +55,13 @@ class Command(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Parse the arguments. If one is a file of another command, name that command."""
         if not ctx.resilient_parsing:
-            self._check_repetitions(ctx, args)
+            try:
+                self._check_repetitions(ctx, args)
+            except click.NoSuchOption as error:
+                from kubeproof.conformance.cli.wrong_ids import explain_option
+
+                error.message = "; ".join([error.message.removesuffix("."), *explain_option(error.option_name)]) + "."
+                raise
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
         words = [*args]  # The parser consumes its list.
         try:
@@ -203,6 +209,14 @@ def print_hints() -> None:
         print_text(hints, sys.stderr)
 
 
+def print_other_checks(required: Iterable[str], results: Sequence[Result]) -> None:
+    """Name the commands that can check what the running one was asked for in vain."""
+    from kubeproof.conformance.cli.wrong_ids import explain_unchecked
+
+    if context := click.get_current_context(silent=True):
+        print_text(map(make_printable, explain_unchecked(context, required, results)), sys.stderr)
+
+
 def take_misfit(path: str) -> Misfit | None:
     """Return what a rejected file is, if the running command does not read that kind. No hint about that file follows then."""
     from kubeproof.conformance.cli.wrong_files import find_misfits
@@ -216,9 +230,11 @@ def take_misfit(path: str) -> Misfit | None:
 
 def _list_hints(context: click.Context, surplus: Sequence[str] = ()) -> list[str]:
     from kubeproof.conformance.cli.wrong_files import find_misfits
+    from kubeproof.conformance.cli.wrong_ids import explain_rejected
 
     explained = context.meta.get(EXPLAINED_FILES, ())
-    return [make_printable(misfit.format_hint()) for misfit in find_misfits(context, lambda path: path not in explained, surplus)]
+    misfits = find_misfits(context, lambda path: path not in explained, surplus)
+    return [*map(make_printable, (*[misfit.format_hint() for misfit in misfits], *explain_rejected(context)))]
 
 
 def is_common(option: click.Parameter) -> bool:

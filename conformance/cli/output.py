@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, BinaryIO
 import click
 from msgspec import structs
 
-from kubeproof.conformance.cli.command import print_hints, take_misfit
+from kubeproof.conformance.cli.command import print_hints, print_other_checks, take_misfit
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
@@ -158,6 +158,8 @@ class Report:
         code = INTERNAL_ERROR if has_internal_error else exit_code(presenter.ci_verdict for presenter in presenters)
         if any(map(_may_be_wrong_file, results)):
             print_hints()
+        if any(result.verdict is Verdict.UNKNOWN for result in results):
+            print_other_checks(self.required.properties, results)
         if not self.as_json:
             self._print(diagnose(presenters), presenters, has_failed=code != 0)
         show_position("writing the results")

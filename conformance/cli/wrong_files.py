@@ -89,6 +89,12 @@ CONTROLLER_PLAN = Kind("a test plan for controllers", "try `kubeproof conform co
 SCHEDULER_PLAN = Kind("a test plan for a scheduler", "try `kubeproof conform scheduler FILE`", OF_PLANS[1:])
 PROJECT = Kind("the configuration of a repository", "run `kubeproof verify` in its folder")
 SPECIFICATION = Kind("a formal specification", "try `kubeproof prove FILE`", ("prove", "spec"))
+DESIGN = Kind(
+    "the design of a controller",
+    "try `kubeproof prove FILE`",
+    ("prove", "spec", "explore", "explore --model", "replay --model"),
+    alternatives=("check a log against it with `kubeproof check LOG --spec FILE`",),
+)
 MODEL = Kind("a model in Python", "try `kubeproof explore --model FILE`", ("explore", "explore --model", "replay --model"))
 DATADRIVEN = Kind("a test file of etcd-io/raft", "try `kubeproof interaction FILE`", ("interaction",))
 TRACE = Kind("a log or a trace of a running system", "try `kubeproof check FILE`", ("check",))
@@ -256,7 +262,9 @@ def _recognise_file(path: str, limits: Limits) -> Kind | None:
     if name.endswith(".py"):
         if "Specification(" in text:
             return SPECIFICATION
-        return MODEL if re.search(r"^def model\(|\b(Model|operator_model)\(", text, re.MULTILINE) else None
+        if re.search(r"^def model\(|\b(Model|operator_model)\(", text, re.MULTILINE):
+            return MODEL
+        return DESIGN if re.search(r"\bDesign\(", text) else None
     if has_log_sections(start):
         return TRACE  # Its logs may quote any document, such as the configuration of kubeadm.
     record = _parse_object(text.partition("\n")[0])

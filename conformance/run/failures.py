@@ -184,6 +184,8 @@ FAILURES = (
     _simulate_only("silent_watch", "A component receives no watch events of one resource for 35 to 50 seconds."),
     _simulate_only("unfinished_work", "A leader crashes right after it has changed an object, and restarts later."),
 )
+PLANNED_EVENTS = ("install", "rollout", "next_rollout", "bad_rollout", "undo", "drain", "scale")
+"""The events of manifests that are no failures. Users try them as faults of other commands, too."""
 
 
 @cache
@@ -220,4 +222,6 @@ def explain_unknown_failure(engine: Engine, spelling: str, ids: Sequence[str]) -
     if kind := find_failure(spelling):
         command_lines = "; or ".join(kind.list_command_lines())
         return f"this command cannot model {kind.name}, but another one can: run {command_lines}"
+    if spelling in PLANNED_EVENTS and engine is not MANIFESTS:
+        return f"{spelling} is no failure, but an event of manifests: run {MANIFESTS.value.replace('NAME', spelling)}"
     return f"expected one of {', '.join(known)}, got {shortened(spelling)!r}{suggest_similar(spelling, known)}"

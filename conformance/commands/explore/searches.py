@@ -38,6 +38,8 @@ def state_scope(details: ExplorationDetails) -> Iterator[str]:
     elected = [search.workload for search in details.searches or () if search.activity == "election"]
     if operators := [name for name in dict.fromkeys(elected) if name not in (CONTROLLER_MANAGER, SCHEDULER)]:
         yield f"the search assumes a correct elector in {join_with_and(operators)}; to test that code, run `kubeproof operator`"
+    if details.is_plane_given:
+        yield "the search checks no duration or limit of an outage; for those, run `kubeproof failover` without --search"
     for name, reason in (details.accepted_if_slow or {}).items():
         yield f"{name} holds only as long as no component is slow or loses a status write, which you have accepted: {reason}"
     yield from _keep_first([f"not modelled: {text}" for text in details.not_modelled or ()], "omission")

@@ -51,6 +51,7 @@ _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--co
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"
 _OF_SEARCH = "--set", "--forbid", "--always", "--eventually", "--all", "--no-suggestions", "--out"
 _OF_TABLE = "--seeds", "--describe"
+_TRY_TIMERS = "`kubeproof failover {0} ...` checks timers alone"
 
 
 class _Failover(ExploringCommand):
@@ -141,11 +142,14 @@ def failover(search: bool, interactive: bool, describe: bool, report: Report, **
     if search or interactive:
         if interactive:
             reject_other_options(*_OF_PAGE)
-        _reject(given, (*_OF_TABLE, *_TIMERS), "expected no {} with --search")
+        _reject(given, _OF_TABLE, "expected no {0} with --search; it belongs to the table of outages, `kubeproof failover FILE`")
+        _reject(given, _TIMERS, f"expected no {{0}} with --search, which has no clock; {_TRY_TIMERS}")
         return _search(values, report, is_interactive=interactive)
-    _reject(given, _OF_SEARCH, "expected --search with {}")
+    _reject(given, _OF_SEARCH, "expected --search with {0}, since only `kubeproof failover FILE --search` takes it")
     if values["files"]:
-        _reject(given, _TIMERS, "expected no FILE with {}; in a description, the timers are among the `flags`")
+        _reject(
+            given, _TIMERS, f"expected no FILE with {{0}}: a description has the timers among its `flags`, or else {_TRY_TIMERS}"
+        )
         options = _select_options(FailoverOptions, values)
         return _describe(options, report) if describe else _print_outages(options, report.make_execution(values["jobs"]), report)
     _reject(given, (*_OF_TABLE, "--pairs", "--release"), "expected a FILE with {}")

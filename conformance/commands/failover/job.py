@@ -86,7 +86,8 @@ def tabulate_or_search(
         if options.pairs or not has_only_workloads(paths, limits):
             raise
     if options.seeds != DEFAULTS.seeds:
-        raise reject_option("--seeds", "expected a control plane with --seeds: these files have only workloads")
+        advice = "to search these, run `kubeproof failover FILE --search` without --seeds"
+        raise reject_option("--seeds", f"expected a control plane with --seeds: these files have only workloads; {advice}")
     execution.tell(ONLY_WORKLOADS)
     return [job.run(limits) for job in _make_search_jobs(structs.replace(options, files=[*paths]), execution)]
 

@@ -85,7 +85,7 @@ def make_jobs(options: TimingOptions, _execution: Execution) -> list[Job]:
             message = f"these timers allow only one active leader at a time, except {exception}, where no timers help"
         if permanent := [name for name, times in failures.items() if times.may_be_permanent]:
             message += f"; the time without a leader may never end {state_condition(permanent)}"
-        return decide(Account([ONE_LEADER], findings)).make_summary(subject, "timing", details, message=message)
+        return decide(Account([ONE_LEADER], findings)).make_result(subject, "timing", details, message=message)
 
     timers = f"lease duration {float(lease):g} s, renew deadline {float(renew):g} s, retry period {float(retry):g} s"
     subject = f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"

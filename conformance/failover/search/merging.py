@@ -85,6 +85,7 @@ def merge_details(cluster: ClusterFiles, plan: SearchPlan, done: Sequence[Search
     """Return the details of the first violation or else of the first search, with the sums and the hazards of all."""
     merged = ExplorationDetails(
         control_plane=plan.control_plane.summary,
+        is_plane_given=cluster.plane is not None,
         searches=[_describe(searched, cluster) for searched in done],
         reductions=[*plan.reductions, *dict.fromkeys(_list_reductions(done))],
         assumed=[*OUTSIDE_FAILOVER, *cluster.assumptions, *(ASSUMED if cluster.objects else ())],

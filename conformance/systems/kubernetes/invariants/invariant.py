@@ -160,6 +160,7 @@ class Invariant:
             kind = by_name.get(name.lower())
             if kind is None and kinds is None:
                 hint = suggest_similar(name, dict.fromkeys(other.plural for other in known))
+                hint = hint or "; `kubeproof check LOG --always` reads the other kinds in the logs of a cluster"
                 raise self.make_error(f"{where}: expected a kind of manifests, or a custom NAME.GROUP, got {name!r}{hint}")
             if kind is None:
                 raise self.make_error(f"{where}: {explain_unknown_value(name, dict.fromkeys(kind.plural for kind in known))}")
