@@ -12,7 +12,7 @@ from pathlib import Path
 
 import click
 
-from kubeproof.conformance.cli import manual, pages, promises
+from kubeproof.conformance.cli import manual, pages, promises, questions
 from kubeproof.conformance.cli.command import WHOLE_HELP, Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.manual import Entry
@@ -30,6 +30,7 @@ COMMANDS = {
     (manual.SPECIFICATIONS, "specification"): "prove",
 }
 """The command that takes an id, by its page and its kind."""
+ARGUMENT_KINDS = ("scenario", "bug", "specification")
 LISTS = (manual.PROPERTIES, manual.BUGS, manual.SCENARIOS)
 """The pages that are printed with their entries of the glossary."""
 SENTENCES = ("what it says", "what happens")
@@ -94,8 +95,8 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
 
     WORD is what a result has printed: a word such as hazard or scope, the name of a failure, or the id of a property. It may
     also be a bug, a scenario, a specification, a setting, or a key in the description of a cluster. For any other words, the
-    manual and the options are searched. For a field of the API, or a question about Kubernetes, it says what Kubernetes
-    promises, and whether that survives a failover. A question also leads to the scenarios that are nearest to it.
+    manual and the options are searched. A question in your own words leads to the nearest sections with their commands, and to
+    scenarios. For a field of the API, or a question about Kubernetes, it says what Kubernetes promises even in a failover.
     `kubeproof help words` lists the words of results, and `kubeproof help README.md` the pages.
     `kubeproof help generated/properties.md` lists all properties, and says what each means.
 
@@ -105,6 +106,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
       kubeproof help pdb
       kubeproof help maxUnavailable
       kubeproof help does a Job run only once
+      kubeproof help how long is the API down if a node dies
       kubeproof help node_loss
       kubeproof help durable_state
       kubeproof help raft.leader_completeness
@@ -116,7 +118,7 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     root = context.find_root()
     assert isinstance(root.command, click.Group)
     topic = " ".join(words)
-    is_command = not words or words[0] in root.command.commands
+    is_command = _is_command_line(root.command, words)
     entries = [] if is_command and len(words) != 1 else _find_meanings(words)
     if is_command and not (as_json and entries):
         root.command.main([*words, "--help"], root.info_name, standalone_mode=False, obj=WHOLE_HELP if is_whole else None)
@@ -134,6 +136,16 @@ def help_(context: click.Context, /, words: tuple[str, ...], is_whole: bool, as_
     return 0
 
 
+def _is_command_line(command: click.Command, words: Sequence[str]) -> bool:
+    """Whether the words are a command with its arguments. A question may start with a command too, such as `check`."""
+    if not words:
+        return True
+    if not isinstance(command, click.Group):
+        has_name = len(words) == 1 and any(entry.kind in ARGUMENT_KINDS for entry in find_entries(words[0]))
+        return has_name or all(re.search("[-./=]", word) for word in words) or words[0].startswith("-")
+    return words[0] in command.commands and _is_command_line(command.commands[words[0]], words[1:])
+
+
 def _look_up(topic: str, entries: Sequence[Entry], *, as_json: bool) -> None:
     """Print the entries of a word, and search for it unless it can only be an id.
 
@@ -144,24 +156,37 @@ def _look_up(topic: str, entries: Sequence[Entry], *, as_json: bool) -> None:
     is_id = "_" in topic or "." in topic or ("-" in topic and bool(common))
     is_answered = entries and (as_json or is_id)
     rows = promises.look_up(topic)
-    places, options = ([], []) if is_answered or rows.is_whole_answer else search(topic)
+    places, options = ([], []) if is_answered or rows.is_quoted else _search(topic)
     scenarios = [] if is_answered else find_scenarios(topic)
     if not (entries or places or options or rows.promises or scenarios):
-        if promises.is_question(topic):
-            raise InvalidInput("help", None, f"no promise has the words {topic!r}; `kubeproof help {promises.PAGE}` lists all")
+        if questions.is_sentence(topic):
+            lists = f"`kubeproof help README.md` lists the pages, and `kubeproof help {promises.PAGE}` the promises of Kubernetes"
+            raise InvalidInput("help", None, f"nothing was found for {topic!r}; {lists}")
         hint = suggest_similar(topic, sorted(set(_list_topics()))) or WHERE_LISTED
         raise InvalidInput("help", None, f"expected a command, a page, or a word of a result or the manual, got {topic!r}{hint}")
     if as_json:
         _print_json(entries or map(promises.make_entry, rows.promises))
-        _print_json(Entry(each.page, "", "section", [each.link], {each.title: each.excerpt}) for each in places)
+        _print_json(map(_make_entry, places))
         _print_json([*options, *scenarios])
         return
-    found = [_format_places(places), _format_options(options)]
+    found = [_format_places(places, are_nearest=questions.is_sentence(topic)), _format_options(options)]
     if topic.startswith("-"):
         found.reverse()
-    found.insert(0, format_scenarios(scenarios))
+    found.append(format_scenarios(scenarios))
     found.insert(0 if rows.come_first else len(found), promises.format_rows(rows))
     _print_paragraphs([*_explain(common), *found, *_explain(rare)])
+
+
+def _search(topic: str) -> tuple[list[Place], list[Entry]]:
+    """Return the sections and the options for some words. A few are first looked up as they are, since they may be a name."""
+    if not questions.is_sentence(topic) and any(found := search(topic)):
+        return found
+    return questions.find_places(topic), []
+
+
+def _make_entry(place: Place) -> Entry:
+    command = {"command": place.command} if place.command else {}
+    return Entry(place.page, "", "section", [place.link], {place.title: place.excerpt} | command)
 
 
 def _print_json(entries: Iterable[Entry]) -> None:
@@ -177,12 +202,15 @@ def _explain(entries: Sequence[Entry]) -> list[list[str]]:
     return [_format_entries(*group) for group in _group_namesakes(entries)]
 
 
-def _format_places(places: Sequence[Place]) -> list[str]:
-    lines = ["In the manual:"] if places else []
+def _format_places(places: Sequence[Place], *, are_nearest: bool) -> list[str]:
+    title = "Sections of the manual that are nearest to your words:" if are_nearest else "In the manual:"
+    lines = [title] if places else []
     for place in places:
         lines.append(f"  kubeproof help {place.link}  ({place.title})")
         if place.excerpt:
             lines.append(f"    {place.excerpt}")
+        if place.command:
+            lines.append(f"    command: {place.command}")
     return lines
 
 

@@ -14,6 +14,7 @@ ROOT = Path(__file__).parents[2]
 PATTERNS = ("docs/**/*.md", "findings/*.md", "CHANGELOG.md", "RELEASING.md")
 """setup.py installs the same files."""
 BLOCK_OR_HEADING = re.compile(r"\n(?:```(?s:.*?)\n```|(#+) (.*))")
+LINK = re.compile(r"\[([^\[\]]*)\]\(([^ )]+)\)")
 
 
 class Section(NamedTuple):
@@ -59,6 +60,18 @@ def split_sections(markdown: str) -> list[Section]:
     headings = [match for match in BLOCK_OR_HEADING.finditer(text) if match[1]]
     ends = [*(match.start() for match in headings), len(text)][1:]
     return [Section(len(match[1]), match[2], text[match.end() : end]) for match, end in zip(headings, ends, strict=True)]
+
+
+def split_sentences(markdown: str) -> list[str]:
+    """Return the sentences and the rows of a text, and after them the lines of its code."""
+    parts = re.split(r"^```.*", markdown, flags=re.MULTILINE)
+    sentences = []
+    for line in "".join(parts[::2] + parts[1::2]).replace("**", "").splitlines():
+        if line.startswith("|"):
+            sentences.append(line.strip("| ").replace(" | ", ": ", 1).replace(" | ", "; "))
+        elif line.strip():
+            sentences += re.split(r"(?<=[^\d][.?]) ", line.strip().removeprefix("- "))
+    return sentences
 
 
 def select_section(markdown: str, anchor: str) -> str:

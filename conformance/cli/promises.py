@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.cli.search import ENDING, SYNONYMS
+from kubeproof.conformance.cli.vocabulary import ENDING, FILLERS, SYNONYMS
 
 FILE = Path(__file__).with_name("promises.ndjson")
 PAGE = "during-a-failover.md"
@@ -24,12 +24,6 @@ QUESTION = re.compile(
     r"^(are|can|could|do|does|is|may|must|should|will|would) (?!i |we |kubeproof )|\w \w.*\b(always|ever|never)\b"
     r"|(?=.* ).*\b(guarantee|promise|ensure)",
     re.IGNORECASE,
-)
-FILLERS = frozenset(
-    "a about actually also always an and any are as at be been being by can could did do does during each ensure ensured ensures"  # noqa: SIM905
-    " even ever for from get gets go goes got guarantee guarantees has have how i if in into is it its k8s kubernetes may must my"
-    " never no not of on only or our promise promised promises really s set should so spec such sure t than that the their them"
-    " then there they this to true under unless was we what when whether which while whose will with would you your".split()
 )
 SHORT_NAMES = {word: group[0] for group in SYNONYMS for word in group}
 SUFFIX = re.compile(rf"(?<=...)(?:ion|{ENDING})$")
@@ -40,6 +34,8 @@ NO_ANSWER = f"No promise of Kubernetes has these words; `kubeproof help {PAGE}` 
 SHOWN = 3
 NEAR = 0.7
 """The share of the best score that another promise needs to be shown, too."""
+SHARE_MIN = 0.6
+"""A promise comes before the manual if it has this share of the words of a question."""
 SCORE_MIN = 3
 """About the weight of one word that only two promises have."""
 
@@ -72,11 +68,8 @@ class Rows(NamedTuple):
     """Whether they were found by their words, and so may be about something else."""
     is_quoted: bool = False
     """Whether the topic is the sentence of the one promise."""
-
-    @property
-    def is_whole_answer(self) -> bool:
-        """Whether they answer a question, for whose words the manual need not be searched."""
-        return self.is_quoted or (self.come_first and self.are_nearest and bool(self.promises))
+    is_asked_for: bool = False
+    """Whether the topic may ask what Kubernetes does, so that it is news if no promise has its words."""
 
 
 @cache
@@ -90,7 +83,10 @@ def look_up(topic: str) -> Rows:
     if quoted := [each for each in read_promises() if _split_words(each.says) == _split_words(topic)]:
         return Rows(quoted, come_first=True, is_quoted=True)
     if is_question(topic):
-        return Rows(find_by_words(topic), come_first=True, are_nearest=True)
+        near = find_by_words(topic)  # The question may just as well be about kubeproof, and share a word by chance.
+        return Rows(
+            near, come_first=any(_measure_share(topic, each) >= SHARE_MIN for each in near), are_nearest=True, is_asked_for=True
+        )
     of_field, of_part = find_by_field(topic), find_by_part(topic)
     if of_field and not of_part:
         names = {
@@ -99,9 +95,15 @@ def look_up(topic: str) -> Rows:
         return Rows(of_field, come_first=topic.lower() in names or not topic.replace("-", "").isalpha())
     if of_part:
         return Rows([each for each in read_promises() if each in of_part or each in of_field])
-    # A phrase such as "exit code" is usually about kubeproof, so one word in common is not enough.
+    # A phrase such as "exit code" is usually about kubeproof, so a promise must have half of its words, and at least two.
     near = find_by_words(topic) if " " in topic else []
-    return Rows([each for each in near if len(_collect_stems(topic) & _weigh_stems(each).keys()) > 1], are_nearest=True)
+    least = max(2, len(_collect_stems(topic)) / 2)
+    return Rows([each for each in near if len(_collect_stems(topic) & _weigh_stems(each).keys()) >= least], are_nearest=True)
+
+
+def _measure_share(text: str, promise: Promise) -> float:
+    asked = _collect_stems(text)
+    return len(asked & _weigh_stems(promise).keys()) / len(asked)
 
 
 def _split_words(text: str) -> list[str]:
@@ -203,7 +205,7 @@ def _stem(word: str) -> str:
 def format_rows(rows: Rows) -> list[str]:
     """Return the lines about some promises."""
     if not rows.promises:
-        return [NO_ANSWER] if rows.come_first else []
+        return [NO_ANSWER] if rows.is_asked_for else []
     lines = [NEAREST, ""] if rows.are_nearest else []
     for promise in rows.promises:
         cells = _list_cells(promise, has_sections=rows.come_first or rows.are_nearest)

@@ -13,8 +13,7 @@ from functools import cache
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.cli.promises import FILLERS
-from kubeproof.conformance.cli.search import ENDING, SYNONYMS
+from kubeproof.conformance.cli.vocabulary import FILLERS, SYNONYMS, drop_ending
 
 RELATED = (
     "etcd store",
@@ -40,7 +39,6 @@ RELATED = (
 )
 """Words that mean the same in a question and in a description."""
 NEUTRAL = frozenset("after before but happen happens one other still up why".split())  # noqa: SIM905
-SUFFIX = re.compile(rf"(?<=...)(?:ion|ment|{ENDING})$")
 SHOWN = 3
 SHARE_MIN = 0.5
 """How much of a question's weight a scenario must have. A word that no scenario has weighs as much as a rare one."""
@@ -95,13 +93,8 @@ def _collect_stems(text: str) -> set[str]:
 
 @cache
 def _stem(word: str) -> str:
-    stem = _drop_ending(word)
+    stem = drop_ending(word)
     return _list_groups().get(stem, stem)
-
-
-def _drop_ending(word: str) -> str:
-    """Also undo the doubling of a consonant, as in `lagging`."""
-    return re.sub(r"(.)\1$", r"\1", SUFFIX.sub("", word.removesuffix("s")))
 
 
 @cache
@@ -109,6 +102,6 @@ def _list_groups() -> dict[str, str]:
     """Return for each stem the one that stands for its group."""
     groups: dict[str, str] = {}
     for words in (*map(str.split, RELATED), *SYNONYMS):
-        stems = [*map(_drop_ending, words)]
+        stems = [*map(drop_ending, words)]
         groups |= dict.fromkeys(stems, next((groups[stem] for stem in stems if stem in groups), stems[0]))
     return groups

@@ -2,6 +2,7 @@
 
 The manual is small enough to be read for each search, so there is no index that could be out of date. A section must have all
 words. It ranks by how often it has them for its length (as in BM25), and higher if its heading or its page is about them.
+No section has all words of a question, so questions.py looks those up.
 """
 
 from __future__ import annotations
@@ -14,61 +15,8 @@ from typing import NamedTuple
 from kubeproof.conformance.cli import manual, pages
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.pages import Section
+from kubeproof.conformance.cli.vocabulary import ENDING, OUR_WORDS, SYNONYMS
 
-SYNONYMS = (
-    ("crd", "customresourcedefinition"),
-    ("ds", "daemonset"),
-    ("ha", "highavailability", "failover"),
-    ("hpa", "horizontalpodautoscaler", "autoscaler", "autoscaling"),
-    ("k8s", "kubernetes"),
-    ("kcm", "controllermanager"),
-    ("lb", "loadbalancer"),
-    ("netpol", "networkpolicy"),
-    ("ns", "namespace"),
-    ("oom", "outofmemory", "memorylimit"),
-    ("pdb", "poddisruptionbudget", "disruptionbudget"),
-    ("pr", "pullrequest", "mergerequest"),
-    ("pv", "persistentvolume"),
-    ("pvc", "persistentvolumeclaim"),
-    ("quota", "resourcequota"),
-    ("rs", "replicaset"),
-    ("sa", "serviceaccount"),
-    ("ssa", "serversideapply"),
-    ("sts", "statefulset"),
-    ("svc", "service"),
-    ("vpa", "verticalpodautoscaler"),
-    ("color", "colour"),
-    ("config", "configuration"),
-    ("downtime", "outage"),
-    ("splitbrain", "twoleader"),
-    ("falsepositive", "falsealarm"),
-)
-"""The short names of kubectl, and other words that users exchange freely."""
-OUR_WORDS = {
-    "accept": ("allowlist", "baseline", "ignore", "mute", "silence", "skip", "suppress", "waive", "whitelist"),
-    "affinity": ("nodeselector", "podaffinity", "podantiaffinity"),
-    "aks": ("azure",),
-    "eks": ("amazon", "aws"),
-    "gke": ("gcp", "google"),
-    "admissionpolicy": ("gatekeeper", "kyverno", "opa"),
-    "counterexample": ("repro", "reproduce"),
-    "drain": ("cordon", "evict", "eviction"),
-    "fault": ("chaos", "nemesis"),
-    "fix": ("autofix", "remediation"),
-    "flux": ("fluxcd", "gitops"),
-    "install": ("installer", "setup"),
-    "invariant": ("assertion", "customrule", "rego"),
-    "journalctl": ("journal", "journald", "systemd"),
-    "operator": ("kubebuilder", "reconcile", "reconciler", "reconciliation"),
-    "rollout": ("rollingupdate",),
-    "slow": ("performance", "speed"),
-    "taint": ("toleration",),
-    "timelimit": ("timeout",),
-    "troubleshooting": ("debug", "faq"),
-    "undo": ("revert", "rollback"),
-    "zone": ("availabilityzone", "az", "multiaz"),
-}
-"""A word of the manual, and those for which a search also finds it. Users bring these from other tools."""
 MAIN_GUIDES = (
     "start.md",
     "verdicts.md",
@@ -82,9 +30,7 @@ MAIN_GUIDES = (
     "command-line.md",
 )
 """Most users have come for one of the three main jobs."""
-ENDING = "(?:e|e?s|ed|ing|y|ies|ations?|ility|le)"
 FILLERS = frozenset(("a", "an", "can", "do", "for", "how", "i", "in", "is", "my", "of", "on", "the", "to", "what", "with"))
-LINK = re.compile(r"\[([^\[\]]*)\]\([^ )]+\)")
 USUAL_LENGTH = 1500
 """The characters of a typical section."""
 EXCERPT_LENGTH = 240
@@ -102,6 +48,8 @@ class Place(NamedTuple):
     link: str
     title: str
     excerpt: str
+    command: str = ""
+    """A command line that the section is about."""
 
 
 def search(text: str) -> tuple[list[Place], list[Entry]]:
@@ -142,10 +90,11 @@ def _search_pages(query: Query) -> list[Place]:
     scored = []
     for page in pages.list_pages().keys() - {manual.COMMANDS}:  # That page would repeat the options.
         markdown = pages.read_page(page)
-        if _has_all(query, markdown) and (sections := pages.split_sections(LINK.sub(r"\1", markdown))):
+        if _has_all(query, markdown) and (sections := pages.split_sections(pages.LINK.sub(r"\1", markdown))):
             for score, section in sorted(_score_sections(query, page, sections), reverse=True)[:SHOWN_OF_A_PAGE]:
                 scored.append((score * _weigh_page(page), page, sections[0].heading, section))
-    return [_describe_place(query, page, title, section) for _, page, title, section in sorted(scored, reverse=True)[:SHOWN]]
+    best = sorted(scored, reverse=True)[:SHOWN]
+    return [make_place(page, title, section, _choose_excerpt(query, section.text)) for _, page, title, section in best]
 
 
 def _score_sections(query: Query, page: str, sections: Sequence[Section]) -> Iterator[tuple[float, Section]]:
@@ -167,8 +116,10 @@ def _weigh_page(page: str) -> float:
     return 1 if page in MAIN_GUIDES else 0.75
 
 
-def _describe_place(query: Query, page: str, title: str, section: Section) -> Place:
-    excerpt = _choose_excerpt(query, section.text)
+def make_place(page: str, title: str, section: Section, excerpt: str) -> Place:
+    """Return the place of a section on the page with this title."""
+    if len(excerpt) > EXCERPT_LENGTH:
+        excerpt = excerpt[:EXCERPT_LENGTH].rpartition(" ")[0] + " ..."
     if section.level == 1:
         return Place(page, page, title, excerpt)
     return Place(page, f"{page}#{section.anchor}", f"{title}: {section.heading}", excerpt)
@@ -176,18 +127,12 @@ def _describe_place(query: Query, page: str, title: str, section: Section) -> Pl
 
 def _choose_excerpt(query: Query, markdown: str) -> str:
     """Return the first sentence or row with the most words of the query. Prose comes before code."""
-    parts = re.split(r"^```.*", markdown, flags=re.MULTILINE)
-    sentences = []
-    for line in "".join(parts[::2] + parts[1::2]).replace("**", "").splitlines():
-        if line.startswith("|"):
-            sentences.append(line.strip("| ").replace(" | ", ": ", 1).replace(" | ", "; "))
-        elif line.strip():
-            sentences += re.split(r"(?<=[^\d][.?]) ", line.strip().removeprefix("- "))
+    sentences = pages.split_sentences(markdown)
     best = max(sentences, key=lambda sentence: sum(_has_all([pattern], sentence) for pattern in query), default="")
     match = query[0].search(best.lower())
     if match and match.end() > EXCERPT_LENGTH:
         best = "... " + best[max(0, match.start() - EXCERPT_LENGTH // 2) :].partition(" ")[2]
-    return best if len(best) <= EXCERPT_LENGTH else best[:EXCERPT_LENGTH].rpartition(" ")[0] + " ..."
+    return best
 
 
 def _search_options(query: Query) -> list[Entry]:

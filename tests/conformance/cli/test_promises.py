@@ -76,18 +76,18 @@ def test_the_sentence_of_a_promise_gets_that_promise_first(promise):
         assert " ".join(text.replace("`", "").split()).startswith(f"{promise.part}: {plain} answer: {promise.answer}")
 
 
-def test_a_question_needs_no_quotes_and_gets_no_pages():
-    assert "answer: proven" in (text := run("can", "a", "watch", "miss", "events?"))
-    assert "In the manual:" not in text
+def test_a_question_needs_no_quotes_and_gets_its_promise_before_the_pages():
+    text = run("can", "a", "watch", "miss", "events?")
+    assert text.index("answer: proven") < text.index("Sections of the manual")
 
 
 def test_a_question_without_a_promise_leads_to_the_table():
-    with pytest.raises(InvalidInput, match=r"no promise has .*during-a-failover\.md"):
+    with pytest.raises(InvalidInput, match=r"nothing was found .*during-a-failover\.md"):
         run("does Kubernetes guarantee that xyzzy is plugh")
 
 
-def test_a_question_that_only_the_manual_has_says_so_first():
-    assert run("does a result have colors").startswith("No promise of Kubernetes has these words")
+def test_a_question_that_only_the_manual_has_says_that_no_promise_has_it():
+    assert "No promise of Kubernetes has these words" in run("does a result have colors")
 
 
 def test_plain_words_get_the_whole_row():
