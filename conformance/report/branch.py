@@ -1,77 +1,160 @@
-"""Lays out one branch of a sweep for time_axis.js, with a lane for each process.
+"""Prepares the drawing of one branch of a sweep for branch.js, with a lane for each process.
 
 What goes wrong in a failover is mostly a request that outlives a fault. So a fault is a band, and each write is a line from its
-request to its commit. K/sweep/story.py says which arguments the events have. Older Runs lack them, and get only marks.
+request to its commit. A drawing that is pasted into a bug report has no tooltips, so the steps that explain its finding have
+captions. K/sweep/story.py says which arguments the events have. Older Runs lack some, and get a poorer drawing.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Sequence
+
+import msgspec
+from msgspec import Struct
 
 from kubeproof.conformance.report.history import History
-from kubeproof.conformance.run.run import Event
 
-MARKS = {"election": "leader", "release": "leader", "failure": "doubt", "finding": "wrong"}
+MARKS = {"election": "leader", "release": "leader", "failure": "rejected", "recovery": "recovery"}
 """The kind of the mark of each action that is not an ordinary write."""
-ONLY_TOLD = ("start", "request", "recovery")
-"""These have no mark: the last two are the start of a line and the end of a band."""
-
-Item = dict[str, object]
+ONLY_TOLD = ("start", "request", "finding")
+"""These have no mark: a request is the start of a line, and a finding concerns all lanes."""
 
 
-def lay_out_branch(history: History) -> Mapping[str, object] | None:
-    """Return the JSON of the time axis, or None for a Run whose events have no times."""
-    times = [event.time_ms for event in history.events if event.time_ms is not None]
-    if len(times) < len(history.events):
+class Band(Struct):
+    """A `fault`, or the `delay` that one causes. All times are milliseconds since the start of the cluster, as in the Run."""
+
+    kind: str
+    begin: float
+    end: float
+    text: str
+
+
+class Mark(Struct):
+    """A `write`, a `rejected` one, a change of the `leader`, or the `recovery` from a fault."""
+
+    kind: str
+    begin: float
+    """When its request was sent."""
+    end: float
+    text: str
+    has_caption: bool
+    is_cited: bool
+
+
+class Lane(Struct):
+    """What happens to a process, or to a whole machine."""
+
+    name: str
+    machine: str
+    """Empty if the name tells it."""
+    bands: list[Band] = []
+    marks: list[Mark] = []
+
+
+class Branch(Struct):
+    """All that branch.js draws, and the `steps` that the page lists below that."""
+
+    name: str
+    """That of its hazard or property, from which a download gets its own."""
+    introduction: str
+    lanes: list[Lane]
+    finding: str
+    steps: list[str]
+
+
+class _Step(Struct):
+    """An event with its arguments, or one of its `delays`."""
+
+    machine: str
+    time_ms: float
+    sentence: str
+    action: str = ""
+    process: str = ""
+    sent_ms: float | None = None
+    write: str = ""
+    is_cited: bool = False
+    target: str = ""
+    until_ms: float | None = None
+    delays: list[_Step] = []
+
+
+def lay_out_branch(history: History) -> Branch | None:
+    """Return the drawing, or None for a Run that has nothing to draw, or whose events were edited beyond recognition."""
+    fields = [
+        {"sentence": event.action, **(event.args or {}), "machine": event.actor, "time_ms": event.time_ms, "action": event.action}
+        for event in history.events
+    ]
+    try:
+        steps = msgspec.convert(fields, list[_Step])
+    except msgspec.ValidationError:
         return None
-
-    def count_seconds(time_ms: float) -> float:
-        """Count from the start of the cluster, as the Run and the messages of findings do."""
-        return min(time_ms, max(times)) / 1000
-
-    lanes = defaultdict[tuple[str, str], dict[str, list[Item]]](lambda: {"bands": [], "marks": []})
-    sentences = []
-    lane = ("", "")
-    for event, time_ms in zip(history.events, times, strict=True):
-        what = history.sentence(event) or event.action
-        target, sent_ms = _get_text(event, "target"), _get_time(event, "sent_ms")
-        kind = "fault" if target else MARKS.get(event.action, "drawn")
-        mark: Item = {"time": count_seconds(time_ms), "kind": kind, "what": what}
-        sentences.append(mark)
-        if event.action in ONLY_TOLD:
-            continue
-        if kind != "wrong" or not any(lane):  # A finding is about the step before it.
-            lane = event.actor, target or _get_text(event, "process") or event.actor
-        if kind == "leader":  # A picture that is pasted somewhere has no tooltips.
-            mark["caption"] = what.removeprefix(f"{lane[1]} ")
-        lanes[lane]["marks"].append(mark)
-        if target:
-            until_ms = _get_time(event, "until_ms")
-            label = what if until_ms is None else f"{what} ({_format_duration(until_ms - time_ms)})"
-            end = count_seconds(max(times) if until_ms is None else until_ms)
-            lanes[lane]["bands"].append({"begin": mark["time"], "end": end, "kind": "fault", "what": label})
-        elif sent_ms is not None:
-            outcome = "rejected" if kind == "doubt" else "committed"
-            label = f"{outcome} {_format_duration(time_ms - sent_ms)} after it was sent"
-            lanes[lane]["bands"].append({"begin": count_seconds(sent_ms), "end": mark["time"], "kind": "request", "what": label})
-    named: list[Item] = [{"name": _name_lane(*key), **lanes[key]} for key in sorted(lanes)]
-    return {"lanes": named, "sentences": sentences, "texts": {}, "isRelative": True, "digits": 3} if named else None
+    lanes = _fill_lanes(steps)
+    if not lanes:
+        return None
+    options = history.header.options
+    name = str(options.get("hazard") or options.get("property") or "branch")
+    cluster = f"Kubernetes {options.get('release', '')}".strip()
+    introduction = f'This is a branch of "kubeproof explore sweep", on its reference cluster of {cluster}.'
+    if start := [step.sentence for step in steps if step.action == "start"]:
+        introduction += f" At the start, {'; '.join(start)}."
+    finding = next((step.sentence for step in steps if step.action == "finding"), "")
+    return Branch(name, introduction, lanes, finding, [*map(_tell, steps)])
 
 
-def _name_lane(machine: str, name: str) -> str:
-    return name if machine in name or " " in name else f"{name} on {machine}"
+def _fill_lanes(steps: Sequence[_Step]) -> list[Lane]:
+    lanes: dict[tuple[str, str], Lane] = {}
+    last_ms = max(step.time_ms for step in steps)
+
+    def find_lane(step: _Step) -> Lane:
+        name = step.process or step.target or step.machine
+        return lanes.setdefault((step.machine, name), Lane(name, "" if step.machine in name or " " in name else step.machine))
+
+    def add_band(kind: str, step: _Step) -> None:
+        end_ms = last_ms if step.until_ms is None else min(step.until_ms, last_ms)
+        find_lane(step).bands.append(Band(kind, step.time_ms, end_ms, _tell_period(step)))
+
+    for step in steps:
+        if step.target:
+            add_band("fault", step)
+        for delay in step.delays:
+            if delay.time_ms <= last_ms:
+                add_band("delay", delay)
+    marked = [step for step in steps if not step.target and step.action not in ONLY_TOLD]
+    captioned = {*map(id, _select_captioned(marked))}
+    for step in marked:
+        kind = MARKS.get(step.action, "write")
+        mark = Mark(kind, step.sent_ms or step.time_ms, step.time_ms, _tell(step), id(step) in captioned, step.is_cited)
+        find_lane(step).marks.append(mark)
+    return [lanes[key] for key in sorted(lanes)]
 
 
-def _format_duration(duration_ms: float) -> str:
-    return f"{duration_ms / 1000:.1f} s" if duration_ms >= 1000 else f"{duration_ms:.0f} ms"
+def _select_captioned(steps: Sequence[_Step]) -> Iterator[_Step]:
+    """Yield the write of the finding or else the last step, each recovery, and each new leader with one of its writes.
+
+    A harmful write often repeats or contradicts a similar one, which is therefore the best to show of a successor.
+    """
+    chosen: list[_Step] = []
+    for number, cited in enumerate(steps):
+        if cited.is_cited:
+            similar = [step for step in steps[:number] if step.write == cited.write and step.action != "failure"]
+            chosen = [*similar[-1:], cited]
+    yield from chosen or steps[-1:]
+    for number, step in enumerate(steps):
+        if MARKS.get(step.action) in ("leader", "recovery"):
+            yield step
+        if step.action == "election" and step.process:
+            own = [later for later in steps[number + 1 :] if later.process == step.process and later.sent_ms]
+            if not any(each in chosen for each in own):
+                yield from own[:1]
 
 
-def _get_text(event: Event, name: str) -> str:
-    return str((event.args or {}).get(name) or "")
+def _tell(step: _Step) -> str:
+    return f"{step.time_ms / 1000:.3f} s: {step.sentence}"
 
 
-def _get_time(event: Event, name: str) -> float | None:
-    """A Run is also displayed if it was edited, so an argument may have any type."""
-    value = (event.args or {}).get(name)
-    return value if isinstance(value, int | float) else None
+def _tell_period(step: _Step) -> str:
+    """Add the duration, unless the sentence has it. A second clause announces a delay, which has a band of its own."""
+    duration_ms = 0 if step.until_ms is None else step.until_ms - step.time_ms
+    duration = f"{duration_ms / 1000:.1f} s" if duration_ms >= 1000 else f"{duration_ms:.0f} ms"
+    first, separator, rest = _tell(step).partition("; ")
+    return f"{first} (for {duration}){separator}{rest}" if duration_ms and step.action != "late_message" else _tell(step)

@@ -17,7 +17,7 @@ import click
 import msgspec
 
 from kubeproof.conformance.interactive.page import ASSETS
-from kubeproof.conformance.report.diagnosis import Diagnosis
+from kubeproof.conformance.report.diagnosis import Diagnosis, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import get_field_label
 from kubeproof.conformance.report.pictures import Picture
@@ -26,6 +26,7 @@ from kubeproof.conformance.report.screen import LINES_MAX, format_last_line, nam
 from kubeproof.conformance.report.templates import build_environment
 from kubeproof.conformance.report.together import diagnose_all, has_failed
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.exploration import ExploredHazard
 from kubeproof.conformance.run.details.manifests import ManifestViolation
 from kubeproof.conformance.run.properties import format_property_counts
 from kubeproof.conformance.run.verdict import SEVERITY
@@ -41,6 +42,7 @@ class Section(NamedTuple):
     picture: Picture
     incidents: Sequence[ManifestViolation] = ()
     """The violations whose steps move pods between nodes. They have their own evidence and pictures."""
+    hazards: Sequence[tuple[ExploredHazard, Picture, Sequence[Evidence]]] = ()
 
 
 def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
@@ -53,10 +55,19 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
         presenters=presenters,
         sections=sections,
         diagnosis=diagnosis,
+        branches=_attach_branches(diagnosis, sections),
         last_line=click.unstyle(format_last_line(diagnosis, has_failed=is_failure)),
+        extent=[] if is_failure else diagnosis.list_extent(),
         colour=_choose_colour(diagnosis, is_failure=is_failure),
     )
     file.write(page.encode("utf-8", "replace"))
+
+
+def _attach_branches(diagnosis: Diagnosis, sections: Sequence[Section]) -> dict[Problem, Picture]:
+    """Return the drawing of each problem that cites a branch of a sweep. It stands with the problem, and not in its section."""
+    pictures = [picture for each in sections for picture in (each.picture, *(picture for _, picture, _ in each.hazards))]
+    branches = {picture.source: picture for picture in pictures if picture.branch}
+    return {problem: branches[place.file] for problem in diagnosis.problems for place in problem.places if place.file in branches}
 
 
 def _choose_colour(diagnosis: Diagnosis, *, is_failure: bool) -> str:
@@ -87,7 +98,7 @@ def _build_section(presenter: AnyPresenter) -> Section:
     if incidents := [violation for violation in presenter.violations if isinstance(violation, ManifestViolation)]:
         return Section(presenter, (), Picture(), incidents)
     steps = presenter.list_steps()
-    return Section(presenter, steps, presenter.draw(steps))
+    return Section(presenter, steps, presenter.draw(steps), hazards=[*presenter.draw_hazards()])
 
 
 def _format_figure(value: object) -> str:

@@ -18,7 +18,7 @@ from msgspec import structs
 
 from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.interactive.screen import Frame
-from kubeproof.conformance.report.branch import lay_out_branch
+from kubeproof.conformance.report.branch import Branch, lay_out_branch
 from kubeproof.conformance.report.history import (
     LABEL,
     RAFT_STEPS,
@@ -50,13 +50,13 @@ class Picture(NamedTuple):
     """For a counterexample, the state after each step, as the interactive page draws it."""
     has_steps: bool = False
     """Whether each item of the evidence is one of its steps."""
-    time_axis: Mapping[str, object] | None = None
+    branch: Branch | None = None
     """It lists its own steps."""
 
     @property
     def is_drawn(self) -> bool:
         """Whether there is a picture."""
-        return bool(self.space_time or self.sequence or self.states or self.frames or self.time_axis)
+        return bool(self.space_time or self.sequence or self.states or self.frames or self.branch)
 
     @property
     def has_frame_for_each_event(self) -> bool:
@@ -97,8 +97,8 @@ def draw_run(
     system = history.header.system
     if system == SPECIFICATION:
         return Picture(path, states=_tabulate_states(history))
-    if system == SWEEP and (time_axis := lay_out_branch(history)):
-        return Picture(path, time_axis=time_axis)
+    if system == SWEEP and (branch := lay_out_branch(history)):
+        return Picture(path, branch=branch)
 
     if history.header.is_counterexample and line is None:
         # A replay does not compare the requests and objects of a failover, which a saved Run may lack.

@@ -1,13 +1,13 @@
-// Draws each incident on one time axis (commands/check/time_axis.py has its data), each test of an elector and each branch of
-// a sweep, whose times are relative to their start. Text from logs is only ever set as textContent.
+// Draws each incident on one time axis (commands/check/time_axis.py has its data), and each test of an elector, whose times are
+// relative to its start. Text from logs is only ever set as textContent.
 for (const root of document.querySelectorAll(".time-axis")) {
-  const { lanes, sentences, omitted, texts, isRelative, digits = 1 } = JSON.parse(root.querySelector("script").textContent);
+  const { lanes, sentences, omitted, texts, isRelative } = JSON.parse(root.querySelector("script").textContent);
   const make = (parent, tag, className = "", textContent = "") =>
     parent.appendChild(Object.assign(document.createElement(tag), { className, textContent }));
   const items = lanes.flatMap((lane) => [...lane.bands, ...lane.marks]);
   const begin = (item) => item.begin ?? item.time, end = (item) => item.end ?? item.time;
   const around = (some) => {
-    const from = Math.min(...some.map(begin)), to = Math.max(...some.map(end)), margin = Math.max((to - from) / 20, 10 ** (1 - digits));
+    const from = Math.min(...some.map(begin)), to = Math.max(...some.map(end)), margin = Math.max((to - from) / 20, 1);
     return [from - margin, to + margin];
   };
   const stamp = (time) => new Date(time * 1000).toISOString();
@@ -25,7 +25,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
 
   const story = make(root, "ol", "sentences");
   for (const sentence of sentences) {
-    const button = make(make(story, "li"), "button", sentence.kind, `${isRelative ? `${sentence.time.toFixed(digits)} s:` : stamp(sentence.time).slice(11, 19)} ${describe(sentence)}`);
+    const button = make(make(story, "li"), "button", sentence.kind, `${isRelative ? `${sentence.time.toFixed(1)} s:` : stamp(sentence.time).slice(11, 19)} ${describe(sentence)}`);
     button.onclick = () => open(sentence);
   }
   if (omitted) make(story, "li", "hint", `and ${omitted.toLocaleString("en")} more, which the picture shows`);
@@ -34,7 +34,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
     chosen = item;
     if (end(item) < shown[0] || begin(item) > shown[1]) shown = zoom(1);
     opened.replaceChildren();
-    make(opened, "b", "", `${isRelative ? `${begin(item).toFixed(digits)} s:` : stamp(begin(item)).slice(11, 23)} ${describe(item)}`);
+    make(opened, "b", "", `${isRelative ? `${begin(item).toFixed(1)} s:` : stamp(begin(item)).slice(11, 23)} ${describe(item)}`);
     if (item.file) make(opened, "div", "hint", `${item.file}:${item.line}`);
     // A band has the line of the mark with which it starts.
     const diff = item.diff ?? items.find((each) => each.diff && each.file === item.file && each.line === item.line)?.diff;
@@ -61,10 +61,6 @@ for (const root of document.querySelectorAll(".time-axis")) {
         button.style.left = `${percent(begin(item))}%`;
         if (isBand) button.style.width = `${percent(item.end) - percent(item.begin)}%`;
         button.onclick = () => open(item);
-        if (item.caption) {  // It extends towards the middle, where there is room.
-          const at = percent(item.time);
-          Object.assign(make(row, "span", "caption", item.caption).style, at < 50 ? { left: `${at}%` } : { right: `${100 - at}%` });
-        }
       }
     }
     fitLabels();

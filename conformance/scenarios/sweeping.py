@@ -67,7 +67,7 @@ from kubeproof.impl.release import Release
 KEY_STEPS = 5
 """So many steps of a story fit on the first screen, besides its finding."""
 UNCHANGED = "no fault has changed anything: each branch has the same writes, errors, watches and leaders as the run without one"
-ARGUMENTS = ("process", "sent_ms", "target", "until_ms")
+ARGUMENTS = ("process", "sent_ms", "target", "until_ms", "write", "is_cited", "delays")
 
 
 class SavedBranch(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True):
@@ -84,6 +84,8 @@ class SavedBranch(msgspec.Struct, forbid_unknown_fields=True, omit_defaults=True
     """Older Runs have all steps of their branch, and tell the release of a Lease as an `election`."""
     given: dict[str, Any] = {}
     invariants: dict[str, Any] = {}
+    includes_cited: bool = False
+    """Older Runs omit the write of their finding if it has changed nothing."""
 
 
 @dataclass
@@ -301,6 +303,7 @@ def _save(name: str, scenario: Scenario, example: Example) -> tuple[str, list[st
         True,
         scenario.given,
         scenario.invariants,
+        includes_cited=True,
     )
     steps, told = _list_steps(tell_branch(Branch(plan), example.fault, Limits()), saved)
     events = [*map(_make_event, steps)]
@@ -319,6 +322,8 @@ def _list_steps(story: Story, saved: SavedBranch) -> tuple[list[Step], AnyFindin
     finding = next((each for each in fitting if each.property == saved.property), None)
     if finding is None:
         return story.steps, None
+    if saved.includes_cited:
+        story = story.include_cited(finding)
     if saved.ends_at_finding:
         steps = story.end_at(finding)
     else:
@@ -328,7 +333,7 @@ def _list_steps(story: Story, saved: SavedBranch) -> tuple[list[Step], AnyFindin
 
 
 def _make_event(step: Step) -> Event:
-    details = {name: getattr(step, name) for name in ARGUMENTS if getattr(step, name) is not None}
+    details = msgspec.to_builtins({name: getattr(step, name) for name in ARGUMENTS if getattr(step, name) is not None})
     return Event(action=step.action, actor=step.machine, time_ms=step.time_ms, args={SENTENCE: step.sentence, **details})
 
 

@@ -1,25 +1,48 @@
-"""A branch of a sweep is drawn on a time axis, with a band for each fault and a line from each request to its commit."""
+"""The drawing of a branch of a sweep names the writer, the write and the fault at every width, and can be downloaded."""
 
+import json
 import re
+from itertools import combinations
+from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
-from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.report.branch import lay_out_branch
 from kubeproof.conformance.report.history import History
-from kubeproof.conformance.run.run import Event, Header
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import Result, Verdict
-from tests.conformance.report.test_page import recorded, write
+from kubeproof.conformance.scenarios import sweeping
+from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.scenarios.replay import replay
+from kubeproof.conformance.systems.kubernetes.sweep import faults
+from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
+from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan
+from kubeproof.conformance.systems.kubernetes.sweep.story import STEPS, tell_branch
+from tests.conformance.report.test_page import HOSTILE, open_page, recorded, write
+
+__all__ = ["open_page"]
+
+WIDTHS = [1280, 390]
+LEADER = "kube-controller-manager-2"
+SUCCESSOR = "kube-controller-manager-3"
+MEASURE = """(picture) => {
+  const measure = (each) => ({ ...each.getBoundingClientRect().toJSON(), kind: each.classList.value, text: each.textContent });
+  const list = (selector) => [...picture.querySelectorAll(selector)].map(measure);
+  return { frame: measure(picture), texts: list("text"), bands: list(".band"), marks: list(".mark") };
+}"""
+
+
+def make_events(*steps):
+    return [Event(action=action, actor="cp-1", time_ms=ms, args={"sentence": action, **args}) for action, ms, args in steps]
 
 
 def lay_out(*steps):
-    events = [Event(action=action, actor="cp-1", time_ms=ms, args={"sentence": action, **args}) for action, ms, args in steps]
-    return lay_out_branch(History(Header(system="sweep"), events))
+    return lay_out_branch(History(Header(system="sweep"), make_events(*steps)))
 
 
-def list_bands(drawn):
-    return {lane["name"]: [(band["begin"], band["end"], band["what"]) for band in lane["bands"]] for lane in drawn["lanes"]}
+def list_captions(drawn):
+    return sorted(mark.end for lane in drawn.lanes for mark in lane.marks if mark.has_caption)
 
 
 def test_faults_and_requests_last_from_their_start_to_their_end_or_to_that_of_the_story():
@@ -32,41 +55,239 @@ def test_faults_and_requests_last_from_their_start_to_their_end_or_to_that_of_th
         ("create", 4000, {"process": "kcm-1", "sent_ms": 1250}),
         ("finding", 4000, {}),
     )
-    assert list_bands(drawn) == {
-        "api-1 on cp-1": [(1.5, 3, "pause (1.5 s)")],
-        "cp-1": [(2, 4, "crash")],
-        "etcd-1 on cp-1": [(2.5, 4, "stall (60.0 s)")],
-        "kcm-1 on cp-1": [(3, 3.02, "rejected 20 ms after it was sent"), (1.25, 4, "committed 2.8 s after it was sent")],
+    assert {lane.name: [(each.begin, each.end, each.text) for each in lane.bands + lane.marks] for lane in drawn.lanes} == {
+        "api-1": [(1500, 3000, "1.500 s: pause (for 1.5 s)")],
+        "cp-1": [(2000, 4000, "2.000 s: crash")],
+        "etcd-1": [(2500, 4000, "2.500 s: stall (for 60.0 s)")],
+        "kcm-1": [(3000, 3020, "3.020 s: failure"), (1250, 4000, "4.000 s: create")],
     }
-    assert [mark["kind"] for mark in drawn["lanes"][-1]["marks"]] == ["doubt", "drawn", "wrong"]
-    assert len(drawn["sentences"]) == 7
+    assert len(drawn.steps) == 7
 
 
-def test_a_write_has_the_time_that_the_run_and_its_findings_have():
-    assert [mark["time"] for mark in lay_out(("start", 5400, {}), ("create", 13_464, {}))["sentences"]] == [5.4, 13.464]
+@pytest.mark.parametrize(("second", "captions"), [("create pod", [2, 4, 6]), ("delete pod", [1, 2, 3, 6])])
+def test_the_successor_has_a_caption_for_its_similar_write_or_else_for_its_first(second, captions):
+    def step(time_ms, process, what, **more):
+        return what.split()[0], time_ms, {"process": process, "sent_ms": time_ms, "write": what, **more}
+
+    successor = step(2, "new", "election"), step(3, "new", "update pod"), step(4, "new", second), step(5, "new", "update pod")
+    harmful = step(6, "old", "create pod", is_cited=True)
+    assert list_captions(lay_out(step(1, "old", "create pod"), *successor, harmful, step(7, "other", "bind pod"))) == captions
 
 
-def test_an_older_or_edited_run_gets_marks_or_another_picture():
-    assert list_bands(lay_out(("pause", 0, {}), ("create", 9, {"sent_ms": "soon"}))) == {"cp-1": []}
+def test_an_older_run_gets_marks_and_an_edited_one_another_picture():
+    assert list_captions(lay_out(("pause", 0, {}), ("create", 9, {}))) == [9]
+    assert lay_out(("pause", 0, {}), ("create", 9, {"sent_ms": "soon"})) is None
     assert lay_out(("pause", 0, {}), ("create", None, {})) is None
 
 
-def test_the_page_of_a_sweep_shows_an_election_within_the_pause(tab, tmp_path):
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
     pytest.importorskip("jinja2")
-    page = tmp_path / "page.html"
-    options = ["--workload", "binding", "--faults", "pause", "--set", "moments=binding", "--forbid", "former_leader_writes"]
-    CliRunner().invoke(cli, ["explore", "sweep", *options, "--jobs", "1", "--report", str(page)], catch_exceptions=False)
-    tab.goto(page.as_uri())
-    axis = tab.locator(".time-axis").first
-    pause = axis.locator(".band.is-fault").bounding_box()
-    finding = axis.locator(".mark.is-wrong").bounding_box()
-    election = axis.locator(".mark.is-leader").first.bounding_box()
-    assert pause["x"] < election["x"] < pause["x"] + pause["width"] <= finding["x"] + finding["width"]
-    assert axis.locator(".band.is-request").count() > 0
-    assert "acquires the Lease" in " ".join(axis.locator(".caption").all_inner_texts())
-    assert "10 s" in axis.locator(".axis").inner_text()
-    assert not re.search(r"cp-\d_[0-9a-f]{8}", tab.inner_text("body"))  # A Lease's holder has the name of its lane.
-    assert "Click a dot" not in tab.inner_text("body")
+    return tmp_path_factory.mktemp("branches")
+
+
+@pytest.fixture(scope="module")
+def found():
+    return Branch(make_plan(moments="writes")).survey(Limits())[1]
+
+
+@pytest.fixture(scope="module")
+def paused(folder):
+    """A sweep that pauses the controller manager before and after it has created its pod. That has three hazards."""
+    survey = Branch.survey
+
+    def survey_some(branch, limits):
+        ending, faults = survey(branch, limits)
+        own = [fault for fault in faults if fault.target == LEADER]
+        return ending, [own[0], own[2]]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Branch, "survey", survey_some)
+        patch.setattr("tempfile.tempdir", str(folder))
+        return explore("sweep", ["fault=pause", "moments=writes"], Limits())
+
+
+@pytest.fixture(scope="module")
+def hazards_page(folder, paused):
+    return write(folder / "hazards.html", paused)
+
+
+@pytest.fixture(scope="module")
+def faults_page(folder, found):
+    """A page with a branch for each kind of fault, and a last one with all verbs of a story and names that fit no line."""
+    runs = {}
+    for kind in faults.KINDS:
+        fault = max(
+            (each for each in found if each.kind == kind), key=lambda each: each.target in (LEADER, f"{LEADER}/pods", "cp-2")
+        )
+        runs[kind] = map(sweeping._make_event, tell_branch(Branch(make_plan(moments="writes")), fault, Limits()).steps)
+    story = [
+        (verb, 900 * number, {"target": f"etcd-{number % 3}", "until_ms": 1000 * number, "sentence": words.format("etcd", 1)})
+        for number, (verb, (words, _)) in enumerate(STEPS.items())
+    ]
+    runs["story"] = make_events(
+        *story, ("create", 12_000, {"process": "x" * 99, "sentence": HOSTILE + "y" * 99, "is_cited": True})
+    )
+    for name, events in runs.items():
+        with (folder / name).open("wb") as file:
+            write_run(file, Header(system="sweep"), events)
+    results = [Result(name, "simulation", Verdict.VIOLATED, name, name, details={"run": str(folder / name)}) for name in runs]
+    return write(folder / "faults.html", *results)
+
+
+def overlap(one, other):
+    """Whether two boxes share more than the pixel by which that of a text is higher than its letters."""
+    across = min(one["right"], other["right"]) - max(one["left"], other["left"])
+    return across > 1 and min(one["bottom"], other["bottom"]) - max(one["top"], other["top"]) > 1
+
+
+def contains(outer, inner):
+    return all(
+        outer[low] - 1 <= inner[low] and inner[high] <= outer[high] + 1 for low, high in (("left", "right"), ("top", "bottom"))
+    )
+
+
+def read_legible(picture):
+    """Return the boxes of a drawing, after checking that all of its text can be read."""
+    drawn = picture.evaluate(MEASURE)
+    texts = drawn["texts"]
+    assert [(one["text"], other["text"]) for one, other in combinations(texts, 2) if overlap(one, other)] == []
+    assert [text["text"] for text in texts if any(overlap(text, mark) for mark in drawn["marks"])] == []
+    assert [each["text"] for each in (*texts, *drawn["bands"], *drawn["marks"]) if not contains(drawn["frame"], each)] == []
+    for band in drawn["bands"]:
+        assert [text["text"] for text in texts if overlap(text, band) and not contains(band, text)] == []
+        band["text"] = find_text(band, texts)
+    return drawn
+
+
+def find_text(band, texts):
+    """Return the text in a band, or directly below it."""
+    area = band | {"left": band["left"] - 12, "right": band["right"] + 12, "bottom": band["bottom"] + 12}
+    [text] = [text["text"] for text in texts if overlap(text, area) and (contains(band, text) or text["kind"] == "caption")][:1]
+    return text
+
+
+def list_texts(drawn, kind):
+    return [text["text"] for text in drawn["texts"] if text["kind"] == kind]
+
+
+FAULTS = {
+    "crash": f"{LEADER} crashes (for 500 ms)",
+    "pause": "is paused (",
+    "partition": "the network cuts",
+    "machine_loss": "cp-2 loses power (",
+    "cold_start": "all machines of the control plane lose power (for 500 ms)",
+    "lost_message": "is lost",
+    "late_message": "is delayed by 100 ms",
+    "late_list": f"{LEADER} crashes (for 500 ms); the list of pods will reach the next leader 1.5 s late",
+    "late_watch": "their connection breaks; the next watch of pods will begin 1.5 s late",
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("width", WIDTHS)
+def test_each_kind_of_fault_has_a_band_with_its_text_and_nothing_covers_a_text(open_page, faults_page, width):
+    page, errors = open_page(faults_page, width=width)
+    *single, story = map(read_legible, page.locator(".branch svg").all())
+    bands = {kind: drawn["bands"] for kind, drawn in zip(faults.KINDS, single, strict=True)}
+    for kind, own in bands.items():
+        [text] = [band["text"] for band in own if band["kind"] == "band is-fault"]
+        assert FAULTS[kind] in text
+    delays = {kind: [band for band in own if band["kind"] == "band is-delay"] for kind, own in bands.items()}
+    assert {kind for kind, own in delays.items() if own} == {"late_list", "late_watch"}
+    assert re.search(r"kube-controller-manager-\d waits for the list of pods \(for 1.5 s", delays["late_list"][0]["text"])
+    [delay] = delays["late_watch"]
+    assert f"{LEADER} waits for the events of pods" in delay["text"]
+    assert (delay["left"], delay["width"] > width / 10) == (bands["late_watch"][0]["left"], True)
+    assert len({band["text"] for band in story["bands"]}) == len(STEPS)
+    assert HOSTILE in list_texts(story, "caption")[-1]
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth && !window.hostile")
+    assert errors == []
+
+
+def test_the_delay_of_a_watch_ends_when_its_events_are_delivered(found):
+    """The oracle is the connection, which holds the events until then."""
+    fault = next(each for each in found if each.kind == "late_watch" and each.target.endswith("/pods"))
+    branch = Branch(make_plan(moments="writes"))
+    [leader] = [each for each in branch.cluster.components if each.name == LEADER]
+    held = []
+    branch.before_event = lambda: leader.connection.is_holding and held.append(branch.world.next_ms)
+    [[delay]] = [step.delays for step in tell_branch(branch, fault, Limits()).steps if step.delays]
+    assert delay.time_ms < held[0] < held[-1] == pytest.approx(delay.until_ms, abs=1)
+
+
+def find_card(page, hazard):
+    return page.locator(".problem", has=page.locator(f"h2 > code:text-is('{hazard}')"))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("width", WIDTHS)
+def test_captions_name_the_harmful_write_and_that_of_the_successor(open_page, hazards_page, width):
+    page, errors = open_page(hazards_page, width=width)
+    ids = "more_pods", "former_leader_writes", "two_leaders"
+    surplus, former, _ = (read_legible(find_card(page, id_).locator(".branch svg")) for id_ in ids)
+    for drawn, what in (surplus, "creates pod web-"), (former, "updates the status of ReplicaSet web"):
+        captions = "\n".join(list_texts(drawn, "caption"))
+        for words in f"{SUCCESSOR} acquires the Lease", f"{SUCCESSOR} {what}", f"{LEADER} resumes", f"{LEADER} {what}":
+            assert words in captions
+        [pause], [election] = drawn["bands"], [mark for mark in drawn["marks"] if "is-leader" in mark["kind"]]
+        [harmful] = [mark for mark in drawn["marks"] if "is-cited" in mark["kind"]]
+        assert f"{LEADER} {what}" in harmful["text"]
+        assert pause["left"] < election["left"] < pause["right"] < harmful["right"]
+    assert f"while {SUCCESSOR} holds Lease" in list_texts(former, "finding-text")[0]
+    assert not re.search(r"cp-\d_[0-9a-f]{8}", page.text_content("main"))  # A Lease's holder has the name of its lane.
+    assert errors == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("width", WIDTHS)
+def test_each_card_links_to_its_drawing_and_the_first_comes_early(open_page, hazards_page, paused, width):
+    page, _ = open_page(hazards_page, width=width)
+    assert page.locator(".branch").count() == len(paused.details.observable)
+    assert page.locator(".branch").first.bounding_box()["y"] < page.locator(".problem").nth(1).bounding_box()["y"]
+    for hazard in paused.details.observable:
+        card = find_card(page, hazard.id)
+        card.locator("h2 a").click()
+        assert 0 <= card.locator(":target .branch").bounding_box()["y"] < 50
+
+
+@pytest.mark.long
+def test_a_download_needs_nothing_of_the_page(open_page, hazards_page, tmp_path):
+    page, errors = open_page(hazards_page, "dark", 390)
+    card = find_card(page, "more_pods")
+    captions = list_texts(read_legible(card.locator(".branch svg")), "caption")
+    for button in card.locator(".branch button").all():
+        with page.expect_download() as started:
+            button.click()
+        started.value.save_as(tmp_path / started.value.suggested_filename)
+    assert not re.search(r"var\(|url\(|href|<style|<script", (tmp_path / "sweep-more_pods.svg").read_text())
+    page, _ = open_page(tmp_path / "sweep-more_pods.svg")
+    drawn = read_legible(page.locator("svg"))
+    assert list_texts(drawn, "caption") == captions
+    assert f"{LEADER} is paused" in drawn["bands"][0]["text"]
+    assert page.locator("rect").first.get_attribute("fill") == "rgb(255, 255, 255)"
+    page, _ = open_page(tmp_path / "sweep-more_pods.png")
+    assert page.evaluate("document.images[0].naturalWidth") == 2 * drawn["frame"]["width"]
+    assert errors == []
+
+
+def test_a_write_has_the_time_that_the_run_and_its_findings_have():
+    """A finding that blames a former leader quotes the time of its write."""
+    branch = Branch(make_plan(moments="writes"))
+    steps = tell_branch(branch, faults.Fault(0, "pause", LEADER), Limits()).steps
+    drawn = lay_out_branch(History(Header(system="sweep"), [*map(sweeping._make_event, steps)]))
+    pod, time = re.search(r"creates Pod (\S+) at (\S+ s)", branch.checked._leaders._former[0].sentence).groups()
+    assert f"{time}: {LEADER} creates pod {pod}" in drawn.steps
+
+
+def test_the_write_of_a_finding_is_told_although_it_changes_nothing_unless_the_run_is_older(paused, tmp_path):
+    [hazard] = [each for each in paused.details.observable if each.id == "former_leader_writes"]
+    assert hazard.sentences[-2] == f"{LEADER} updates the status of ReplicaSet web, which changes nothing"
+    header, *events, _, finding = map(json.loads, Path(hazard.run).read_text().splitlines())
+    del header["options"]["includes_cited"]
+    older = tmp_path / "older.ndjson"
+    older.write_text("".join(f"{json.dumps(each)}\n" for each in (header, *events, finding | {"time_ms": events[-1]["time_ms"]})))
+    assert replay(str(older), Limits()).details.reproduced.property == hazard.id
 
 
 @pytest.mark.parametrize("state", [None, {"role": "leader"}])

@@ -88,6 +88,7 @@ class Branch:
         self.moment = 0
         self.before_event: Callable[[], object] | None = None
         self.after_healing: Callable[[], object] = lambda: None
+        self.after_delay: Callable[[Process], object] = lambda _: None
         self.player = Player(self.cluster, plan.given.plane) if plan.given else None
         self._hazards = Hazards(self.checked)
         self._invariants = Invariants(self.checked, plan.invariants)
@@ -152,7 +153,7 @@ class Branch:
                 self._play(fault.target)
             elif fault:
                 if fault.late_collection:
-                    delay_collection(self.cluster, fault)
+                    delay_collection(self.cluster, fault, self.after_delay)
                 self._suffer(fault.cause)
             findings += self._endure(self.player) if self.player and self.player.active else self._come_to_rest()
         except RaftPanic as panic:

@@ -141,8 +141,8 @@ def inject(cluster: Cluster, fault: Fault) -> list[Heal]:
     return [partial(turn_on, cluster, machine) for machine in machines]
 
 
-def delay_collection(cluster: Cluster, fault: Fault) -> None:
-    """Delay the watches of a fault's late collection that its leader, or a successor, opens from now on."""
+def delay_collection(cluster: Cluster, fault: Fault, tell: Callable[[Process], object]) -> None:
+    """Delay the watches of a fault's late collection that its leader, or a successor, opens from now on, and `tell` whose."""
     [lease] = [each.lease for each in cluster.components if each.name == fault.cause.target]
     candidates = {each.name: each for each in cluster.components if each.lease == lease}
 
@@ -151,6 +151,7 @@ def delay_collection(cluster: Cluster, fault: Fault) -> None:
             candidate, collection = candidates[sender], get_collection(message.request)
             if candidate.connection and collection == fault.late_collection:
                 candidate.connection.late_until[collection] = candidate.machine.now + LATE_COLLECTION_MS / 1000
+                tell(candidate)
 
     cluster.connections.taps.append(take_message)
 

@@ -3,14 +3,20 @@
 Each step is an event whose actor is a machine. Reads, renewals and the messages of Raft are omitted. Besides its `sentence`, an
 event can have these `args`, from which report/branch.py draws a lane for each process:
 
-- `process`: who has sent the request of a write or a `failure`, and `sent_ms`, when. The event has the time of the commit.
+- `process`: who acts, and for a write or a `failure` also `sent_ms`, the time of its request. The event has that of the commit.
+  `write` is the same for similar requests, such as "create pod". The one that the finding is about `is_cited`.
 - `target`: what a fault hits, and `until_ms`, when that ends, even if the story ends before. A lasting fault has no end.
+  If the target is a message, `process` is its receiver, and a `recovery` has the target there.
+- `delays`: the periods in which a fault makes a collection late.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import inf
 from typing import Any, NamedTuple
+
+from msgspec import Struct
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import AnyFinding
@@ -18,6 +24,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.sentences import (
+    Clause,
     compose_sentence,
     describe_object_change,
     describe_write_request,
@@ -89,6 +96,16 @@ MESSAGES = {
 }
 
 
+class Delay(Struct):
+    """A period in which a process gets no event of a late collection. It has no end if the branch ends before that is known."""
+
+    machine: str
+    process: str
+    sentence: str
+    time_ms: int
+    until_ms: int | None = None
+
+
 class Step(NamedTuple):
     """Something that happens on a machine."""
 
@@ -103,6 +120,9 @@ class Step(NamedTuple):
     sent_ms: int | None = None
     target: str | None = None
     until_ms: int | None = None
+    write: str | None = None
+    is_cited: bool | None = None
+    delays: list[Delay] | None = None
 
 
 class Story(NamedTuple):
@@ -112,17 +132,32 @@ class Story(NamedTuple):
     findings: list[AnyFinding]
     requests: dict[int, Request]
     """The request in each line of the audit trace."""
+    accepted: Sequence[Step]
+    """For each write that an API server has accepted, the step that tells it if it has no commit."""
+
+    def find_cited(self, finding: AnyFinding) -> Request | None:
+        """Return the request that a finding is about."""
+        first = next(iter(finding.evidence), None)
+        return first.request if isinstance(first, Write) else self.requests.get(getattr(first, "line", 0))
+
+    def include_cited(self, finding: AnyFinding) -> Story:
+        """Return the story with the write that a finding is about, even if that has changed nothing."""
+        cited = self.find_cited(finding)
+        if any(step.request is cited for step in self.steps):
+            return self
+        steps = [*self.steps, *(step for step in self.accepted if step.request is cited)]
+        return self._replace(steps=sorted(steps, key=lambda step: step.time_ms))
 
     def end_at(self, finding: AnyFinding) -> list[Step]:
         """Return the steps up to the one that a finding is about. One about the whole run has them all."""
-        first = finding.evidence[:1]
-        cited = [each.request if isinstance(each, Write) else self.requests.get(getattr(each, "line", 0)) for each in first]
+        cited = self.find_cited(finding)
         line = finding.step
-        ends = [number for number, step in enumerate(self.steps) if any(step.request is each for each in cited if each)]
+        ends = [number for number, step in enumerate(self.steps) if cited and step.request is cited]
+        steps = [step._replace(is_cited=True) if [number] == ends[-1:] else step for number, step in enumerate(self.steps)]
         if not ends and line is not None:
             ends = [number for number, step in enumerate(self.steps) if 0 < step.line <= line]
         first_fault = next((number for number, step in enumerate(self.steps) if step.target is not None), 0)
-        return self.steps[: max(ends[-1], first_fault) + 1] if ends else self.steps
+        return steps[: max(ends[-1], first_fault) + 1] if ends else steps
 
 
 def select_key_steps(steps: Sequence[Step], count: int) -> list[Step]:
@@ -146,12 +181,14 @@ def tell_branch(branch: Branch, fault: Fault | None, limits: Limits) -> Story:
     found = branch.finish(fault, limits).account.findings
     rename = Renaming(narrator.holders).rename
     findings = [finding._replace(message=rename(finding.message)) for finding in found]
-    return Story(sorted([*narrator.steps, *narrator.tell_writes()], key=lambda step: step.time_ms), findings, narrator.requests)
+    steps = sorted([*narrator.steps, *narrator.tell_writes()], key=lambda step: step.time_ms)
+    return Story(steps, findings, narrator.requests, narrator.accepted)
 
 
 class _Narrator:
     def __init__(self, branch: Branch) -> None:
         self.steps: list[Step] = []
+        self.accepted: list[Step] = []
         self._branch = branch
         self._cluster = branch.cluster
         self._term = max(member.member.node.raft.term for member in self._cluster.etcd if member.member)
@@ -170,7 +207,10 @@ class _Narrator:
         self._tell_leaders()
 
     def _add(self, actor: Process, action: str, sentence: str, **details: Any) -> None:
-        self.steps.append(Step(self._branch.world.now_ms, actor.machine.name, action, sentence, self._recording.line, **details))
+        self.steps.append(self._make_step(actor, action, sentence, **details))
+
+    def _make_step(self, actor: Process, action: str, sentence: str, **details: Any) -> Step:
+        return Step(self._branch.world.now_ms, actor.machine.name, action, sentence, self._recording.line, **details)
 
     def _tell_leaders(self) -> None:
         cluster = self._cluster
@@ -189,24 +229,47 @@ class _Narrator:
         cause = fault.cause
         victim = list_victims(self._cluster, cause)[0]
         target = cause.target
+        receiver = None
         arrival = self._cluster.network.find_arrival()
         if arrival and cause.kind in faults.OF_MESSAGES:
             sender = find_process(self._cluster, arrival.sender)
-            target = f"{_name_message(arrival.message)} from {_name_process(sender)} to {_name_process(victim)}"
+            receiver = _name_process(victim)
+            target = f"{_name_message(arrival.message)} from {_name_process(sender)} to {receiver}"
         sentence = BEGINNINGS[cause.kind].format(target)
         if arrival and cause.kind == faults.LOST_MESSAGE and not isinstance(arrival.sender, int):
             sentence += ", and their connection breaks"
         if fault.late_collection:
             sentence += DELAYS[fault.kind].format(fault.late_collection)
         position = len(self.steps)
-        self._add(victim, fault.kind, sentence, target=target or "the control plane")
+        delays = self._follow_delays(fault, victim) if fault.late_collection else None
+        self._add(victim, fault.kind, sentence, target=target or "the control plane", process=receiver, delays=delays)
 
         def tell_end() -> None:
             self.steps[position] = self.steps[position]._replace(until_ms=self._branch.world.now_ms)
             if cause.kind in ENDS:
-                self._add(victim, RECOVERY, ENDS[cause.kind].format(target))
+                self._add(victim, RECOVERY, ENDS[cause.kind].format(target), process=self.steps[position].target)
 
         self._branch.after_healing = tell_end
+
+    def _follow_delays(self, fault: Fault, victim: Process) -> list[Delay]:
+        """Return a list that gets the delays of a fault as they occur."""
+        world = self._branch.world
+        delays: list[Delay] = []
+
+        def begin(process: Process) -> Delay:
+            what = "events" if fault.kind == faults.LATE_WATCH else "list"
+            sentence = f"{process.name} waits for the {what} of {fault.late_collection}"
+            delays.append(Delay(process.machine.name, process.name, sentence, world.now_ms))
+            return delays[-1]
+
+        def extend(process: Process) -> None:
+            current = (each for each in delays if each.process == process.name and (each.until_ms or inf) >= world.now_ms)
+            (next(current, None) or begin(process)).until_ms = world.now_ms + faults.LATE_COLLECTION_MS
+
+        if fault.kind == faults.LATE_WATCH:  # Its watch breaks now, and its informer backs off before it opens the late one.
+            begin(victim)
+        self._branch.after_delay = extend
+        return delays
 
     def _tell_step(self, active: Active, has_ended: bool) -> None:
         """Tell a step of a user's story, once for each machine."""
@@ -216,7 +279,7 @@ class _Narrator:
             target = victim.name if step.component else machine
             beginning, end = (text.format(target, step.latency_ms / 1000) for text in STEPS[step.verb])
             if has_ended:
-                self._add(victim, RECOVERY, end)
+                self._add(victim, RECOVERY, end, process=target)
             else:
                 self._add(victim, step.verb, beginning, target=target, until_ms=until_ms)
 
@@ -230,11 +293,11 @@ class _Narrator:
         if isinstance(message, Message) and message.type is MessageType.MsgApp and message.term > self._term:
             self._term = message.term
             member = find_process(self._cluster, sender)
-            self._add(member, ELECTION, f"{member.name} wins the election of term {message.term}")
-        elif isinstance(message, Reply) and message.response.code >= 400:
-            self._tell_failure(find_process(self._cluster, receiver), message)
+            self._add(member, ELECTION, f"{member.name} wins the election of term {message.term}", process=member.name)
+        elif isinstance(message, Reply):
+            self._tell_response(find_process(self._cluster, receiver), message)
 
-    def _tell_failure(self, client: Process, reply: Reply) -> None:
+    def _tell_response(self, client: Process, reply: Reply) -> None:
         calls = reversed(self._calls)
         sent = (each for each in calls if (each[1].sender, each[1].number) == (client.name, reply.number))
         sent_ms, call = next(sent, (0, None))
@@ -245,7 +308,11 @@ class _Narrator:
             sentence = compose_sentence(who, [clause])
             if reply.response.code >= UNKNOWN_CODE:  # It may have taken effect.
                 sentence = f"{sentence.partition(', which is rejected')[0]}, and gets {describe_error(reply.response)}"
-            self._add(client, FAILURE, sentence, request=call.request, process=who, sent_ms=sent_ms)
+            details = {"request": call.request, "process": who, "sent_ms": sent_ms, "write": _name_write(clause)}
+            if reply.response.code >= 400:
+                self._add(client, FAILURE, sentence, **details)
+            else:
+                self.accepted.append(self._make_step(client, clause.verb, f"{sentence}, which changes nothing", **details))
 
     def tell_writes(self) -> Iterator[Step]:
         """Yield each committed write, and also its request if that is much older."""
@@ -267,7 +334,7 @@ class _Narrator:
             if (delay_ms := time_ms - sent_ms) > REST_MS:
                 yield Step(sent_ms, client.machine.name, REQUEST, f"{who} sends a request to {clause.verb} {clause.object}")
                 sentence += f", {delay_ms / 1000:.1f} s after it has sent the request"
-            yield step._replace(action=clause.verb, sentence=sentence)
+            yield step._replace(action=clause.verb, sentence=sentence, write=_name_write(clause))
 
 
 def _tell_lease(step: Step, write: Write) -> Step:
@@ -277,6 +344,10 @@ def _tell_lease(step: Step, write: Write) -> Step:
     holder = str(at(write.old, "spec", "holderIdentity")).rpartition("_")[0]
     remark = "" if holder == step.machine else f", which its successor on {holder} holds"
     return step._replace(action=RELEASE, sentence=f"{step.process} releases {lease}{remark}")
+
+
+def _name_write(clause: Clause) -> str:
+    return f"{clause.verb} {clause.object.noun}"
 
 
 def _name_process(process: Process) -> str:

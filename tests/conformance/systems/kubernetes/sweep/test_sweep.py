@@ -226,7 +226,7 @@ def test_a_hazard_has_a_story_that_is_replayed_and_drawn(keep_faults):
     [(hazard, picture, _)] = [each for each in presenter.draw_hazards() if each[0].id == HAZARD]
     story = "\n".join(hazard.sentences)
     assert re.search(r"(api-\d) is paused\n.*acquires the Lease kube-scheduler\n.*\1 resumes\n", story, re.DOTALL)
-    assert picture.time_axis
+    assert picture.branch
     assert re.search(r"finds that .*kube-scheduler-\d holds", story), "the holder has the name of its lane"
     replayed = replay(hazard.run, Limits())
     assert (replayed.details.reproduced.property, replayed.details.sentences) == (HAZARD, hazard.sentences)
