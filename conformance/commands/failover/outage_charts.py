@@ -2,15 +2,17 @@
 
 The table and the limits are about the length of the longest outage, so the first chart compares lengths. If a failure has
 several faults, there may be further outages. They are in a second chart, over time, which has no bounds.
+All charts of a page have the same scale.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from math import ceil
 from typing import NamedTuple
 
 from kubeproof.conformance.commands.failover.outages import find_excess, format_cell, name_column
-from kubeproof.conformance.run.details.failover import FailoverDetails
+from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -36,17 +38,21 @@ class Lane(NamedTuple):
 
 def draw_lengths(row: FailoverDetails) -> list[Lane]:
     """Return the numbers of the table as bars."""
-    lanes = []
-    for name, times in row.times.items():
-        bars = []
-        if times.worst is None:
-            bars.append(Bar("never", 0, None))
-        elif times.worst and not times.doubt:
-            bars.append(Bar("possible", 0, times.worst))
-        if times.typical:
-            bars.append(Bar("simulated", 0, times.typical))
-        lanes.append(Lane(name_column(row, name), bars, format_cell(row, [name]), find_excess(row, name)))
-    return lanes
+    return [
+        Lane(name_column(row, name), _list_lengths(times), format_cell(row, [name]), find_excess(row, name))
+        for name, times in row.times.items()
+    ]
+
+
+def _list_lengths(times: OutageTimes) -> list[Bar]:
+    bars = []
+    if times.worst is None:
+        bars.append(Bar("never", 0, None))
+    elif times.worst and not times.doubt:
+        bars.append(Bar("possible", 0, times.worst))
+    if times.typical:
+        bars.append(Bar("simulated", 0, times.typical))
+    return bars
 
 
 def draw_timeline(row: FailoverDetails) -> list[Lane]:
@@ -65,8 +71,12 @@ def draw_timeline(row: FailoverDetails) -> list[Lane]:
     return lanes
 
 
-def choose_ticks(lanes: list[Lane]) -> range:
-    """Return the seconds on the axis, which ends after every bar that has an end."""
-    last = max((bar.end or bar.start for lane in lanes for bar in lane.bars), default=0.0)
+def choose_ticks(rows: Iterable[FailoverDetails]) -> range:
+    """Return the seconds on the axis of all charts of some failures. It ends after every bar that has an end."""
+    bars = []
+    for row in rows:
+        bars += [bar for times in row.times.values() for bar in _list_lengths(times)]
+        bars += [bar for lane in draw_timeline(row) for bar in lane.bars]
+    last = max((bar.end or bar.start for bar in bars), default=0.0)
     step = 5 * ceil((last + 1) / (5 * TICKS))
     return range(0, TICKS * step, step)

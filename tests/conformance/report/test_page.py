@@ -428,6 +428,24 @@ def test_the_bars_of_outages_agree_with_the_table(open_page: Callable, tmp_path:
     assert errors == []
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("width", [1280, 390])
+def test_all_charts_of_outages_have_one_scale(open_page: Callable, tmp_path: Path, width: int) -> None:
+    def make_result(seconds):
+        gaps = [{"start": 50, "end": 50 + seconds}]
+        times = {"typical": seconds, "worst": seconds, "cause": "", "possible": gaps, "simulated": gaps}
+        details = {name: [] for name in ("notes", "hazards", "assumptions_made", "not_modelled", "excesses")}
+        details |= {"failure": f"{seconds}", "release": "1.36", "times": dict.fromkeys(SUBJECTS, times)}
+        return Result("a", "failover", Verdict.HOLDS, details=details)
+
+    page, errors = open_page(write(tmp_path / "page.html", make_result(95), make_result(444)), width=width)
+    lengths = [chart.locator("i").first.bounding_box()["width"] for chart in page.locator(".outages").all()]
+    assert lengths == pytest.approx([lengths[-1] * seconds / 444 for seconds in (95, 95, 444, 444)], abs=1)
+    assert page.evaluate("[...document.querySelectorAll('.outages p span')].every((tick) => tick.offsetHeight < 25)")
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    assert errors == []
+
+
 @pytest.mark.parametrize("verdict", [Verdict.HOLDS, Verdict.UNKNOWN])
 def test_the_theorem_needs_its_links_and_its_exceptions_are_not_green(tmp_path: Path, verdict: Verdict) -> None:
     theorem = catalogue.load(catalogue.THEOREM)
