@@ -9,6 +9,7 @@ presenter    steps and states in words and views; `failover` has those of that m
 choices      the next steps, told apart and in groups
 goals        hazards and properties; `conditions` evaluates CEL
 search       the shortest path to a goal, through the states of `spaces`
+absence      a faster search that shows that a failover has no such path
 documented   the hazards of the manual, each with a path to it
 
 If users step through a system by hand and save the path, they get a Run like a counterexample of that system, except for two

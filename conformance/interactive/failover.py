@@ -22,9 +22,11 @@ from msgspec.structs import replace
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Costs, Label, Model, Narrated
+from kubeproof.conformance.interactive.absence import prove_absence
 from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, TrackedState
 from kubeproof.conformance.interactive.screen import Goal
+from kubeproof.conformance.interactive.search import Proof
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
@@ -44,6 +46,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import 
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
 from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, UnboundedCluster, happens_by_itself
@@ -65,6 +68,7 @@ class FailoverPresenter(Presenter):
     def __init__(self, unbounded: UnboundedModel, cluster: UnboundedCluster, first_number: int) -> None:
         super().__init__(unbounded)
         self._cluster = cluster
+        self._sharing = Sharing()
         self._first_names = replace(cluster.names, first_number=first_number)
         plane = convert(unbounded.scenario.plane, GivenPlane)
         self._aftermath = Aftermath(lru_cache(STATES_KEPT)(self._list_moves), cluster.bounded.settings.workload, plane)
@@ -157,6 +161,10 @@ class FailoverPresenter(Presenter):
         first = replace(_get_state(tracked.state), left=Left(**budgets))
         bounds: dict[str, int | str] = {KINDS: self._cluster.bounded.fault, **budgets}
         return Space(self._model, first, expand, lambda state: GlobalState((state,), (), tracked.state.budgets), bounds)
+
+    def prepare_proof(self, steps: Sequence[EnabledStep], space: Space, goal: str) -> Proof:
+        first = _get_state(space.decode(space.first))
+        return prove_absence(self._unbounded, [*map(_get_move, steps)], first, goal, self._sharing)
 
 
 def _count_whole_workload(workload: Workload, state: State) -> WholeWorkload | None:

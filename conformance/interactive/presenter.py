@@ -21,6 +21,7 @@ from kubeproof.conformance.explore.system import (
 )
 from kubeproof.conformance.interactive.conditions import compile_tree_condition, make_example
 from kubeproof.conformance.interactive.screen import Goal
+from kubeproof.conformance.interactive.search import Proof
 from kubeproof.conformance.interactive.spaces import Space, admit_messages, build_plain_space, name_bounds
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.interactive.views.raft import is_raft, make_raft_view
@@ -196,3 +197,7 @@ class Presenter:
     def build_space(self, tracked: TrackedState, budgets: Mapping[str, int]) -> Space:
         """Return what a search from a state visits, within these budgets."""
         return build_plain_space(self._unbounded, tracked.state, budgets, tracked.used)
+
+    def prepare_proof(self, steps: Sequence[EnabledStep], space: Space, goal: str) -> Proof | None:  # noqa: ARG002
+        """Return a faster way to show that the space after these steps lacks a goal, if the model has one."""
+        return None

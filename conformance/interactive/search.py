@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Literal
+from typing import Literal, cast
 
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model, Recoverable, list_budget_names
@@ -20,6 +20,11 @@ from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KI
 STATES_MAX = 1_000_000
 SLICE = 16
 """The number of states that are expanded between two reports of progress."""
+PROOF_FROM = 2_000
+"""Most goals are found within so many states, which take less time than a `Proof`."""
+
+Proof = Generator[int, None, int | None]
+"""A faster search that can only exclude a goal. It yields how many states it has seen, and returns that if it has excluded it."""
 
 _Work = Generator[Progress, None, tuple[list[GlobalState] | None, int]]
 """A running search. It returns the states of a shortest path from the first one on, if any, and how many states it has seen."""
@@ -49,6 +54,7 @@ class Search[End]:
     follow: Callable[[Model, Sequence[GlobalState]], End | None]
     doubt: str = ""
     """Why a real cluster may reach the target even if the model does not."""
+    proof: Proof | None = None
 
     def run(self, states_max: int) -> Iterator[Progress | SearchResult[End]]:
         """Yield the progress every few states, and the result last."""
@@ -56,9 +62,15 @@ class Search[End]:
             work = _search_dead_end(self.space, self.target)
         else:
             work = _search_state(self.space, self.target)
+        proof = self.proof
         try:
             while (progress := next(work)).states < states_max:
                 yield progress
+                if proof is not None and progress.states >= PROOF_FROM:
+                    if seen := (yield from _run_proof(proof, progress.depth, states_max)):
+                        yield self._conclude(None, seen)
+                        return
+                    proof = None
         except StopIteration as end:
             yield self._conclude(*end.value)
         else:
@@ -109,6 +121,17 @@ def choose_budgets(left: Mapping[str, int], given: Mapping[str, int], fixed: Col
                 "budgets", None, f"{name}: expected at most {left[name]}; more needs other settings of the scenario"
             )
     return {**left, **given}
+
+
+def _run_proof(proof: Proof, depth: int, states_max: int) -> Generator[Progress, None, int | None]:
+    """Return the result of a proof, or None if it needs too many states. The search for a path has paused at this `depth`."""
+    try:
+        while (seen := next(proof)) < states_max:
+            yield Progress(seen, depth)
+    except StopIteration as end:
+        return cast(int | None, end.value)
+    proof.close()
+    return None
 
 
 def _search_state(space: Space, is_goal: Callable[[GlobalState], bool]) -> _Work:

@@ -197,7 +197,7 @@ class Position:
         )
 
     def _explain_reached(self) -> list[Goal]:
-        steps = [position._last[1] for position in self._list_positions() if position._last is not None]
+        steps = self._list_taken()
         return [self.stepper.presenter.explain(goal, steps) for goal in self.reached] if steps else self.reached
 
     def list_frames(self) -> list[Frame]:
@@ -224,7 +224,10 @@ class Position:
 
     def list_way(self) -> recorded.Way:
         """Return the actions of the path, each with the state after it."""
-        return [position._last[1].reached for position in self._list_positions() if position._last is not None]
+        return [step.reached for step in self._list_taken()]
+
+    def _list_taken(self) -> list[EnabledStep]:
+        return [position._last[1] for position in self._list_positions() if position._last is not None]
 
     def _list_positions(self) -> list[Position]:
         positions = [self]
@@ -345,7 +348,8 @@ class Position:
             raise InvalidInput("goal", None, "expected either the id of a hazard or a property, or a condition")
         if condition is not None:
             return Search(space, presenter.compile_condition(condition), self.follow, presenter.explain_missed_states(condition))
-        return Search(space, self.stepper.goals.get_target(str(goal)), self.follow)
+        target = self.stepper.goals.get_target(str(goal))
+        return Search(space, target, self.follow, proof=presenter.prepare_proof(self._list_taken(), space, str(goal)))
 
     # ---- saving
 

@@ -8,6 +8,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
+from copy import copy
 from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any, cast
 
@@ -109,6 +110,13 @@ class Cluster:
     def initial(self) -> tuple[State]:
         """Return the first state, in which the leaders are elected."""
         return (self._first,)
+
+    def resume(self, state: State, faults: Faults) -> Cluster:
+        """Return a cluster with the same reductions that starts in a state, and has only some of the faults from there on."""
+        other = copy(self)
+        other._first = state
+        other._faults = faults
+        return other
 
     def list_moves(self, state: State) -> list[Move]:
         """Return all moves of a state. The last result is cached, since the explorer requests it once for each event."""
