@@ -52,7 +52,8 @@ class KeptExploration:
             self._for_any_tag.keep(exploration)
 
     def _is_image_named(self, exploration: Exploration) -> bool:
-        text = repr(exploration)
+        # An image has a colon and no space. Few words do, whereas the whole text grows with the number of images.
+        text = " ".join({word for word in repr(exploration).split() if ":" in word})
         return any(image in text for image in self._images)
 
     def _number_tags(self, value: Any, key: str = "") -> Any:

@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from fractions import Fraction
+from functools import lru_cache
 from itertools import accumulate, islice
 from math import ceil
 
@@ -28,6 +29,8 @@ from kubeproof.impl.scheduler.plugins.requests import allocatable, requests
 ZONE = "topology.kubernetes.io/zone"
 ROUNDING = 1e-12
 """Weights are floating-point numbers, so a sum of them may be too low by this share."""
+COSTS_MAX = 128
+"""The costs of all nodes are kept for so many requests."""
 Request = tuple[tuple[str, int], ...]
 """What a pod takes of each resource, including `pods`."""
 
@@ -68,6 +71,19 @@ class Demand:
         """What all workloads take during an event."""
         self.free: Memo[tuple[tuple[Stage, ...], str], dict[str, int]] = Memo(self._subtract_load)
         """For an event and a resource: how much of it each node has left after the load of all workloads."""
+        self.costs = lru_cache(COSTS_MAX)(self._compute_costs)
+        """The cost of each node after the load of all workloads, given an event and the amounts that a pod needs."""
+
+    def compute_cost(self, free: Iterable[int], needed: Request) -> float:
+        """Return the cost of a node that has so much left of each resource that a pod needs."""
+        costs = [(left - amount + 1) / (self.scale.get(name) or 1) for left, (name, amount) in zip(free, needed, strict=True)]
+        return max(0, min(costs))
+
+    def _compute_costs(self, stages: tuple[Stage, ...], needed: Request) -> dict[str, float]:
+        rows = zip(*[self.free[stages, name].values() for name, _ in needed], strict=True)
+        # Many nodes have the same amounts left.
+        costs = Memo[tuple[int, ...], float](lambda row: self.compute_cost(row, needed))
+        return dict(zip(self.offered, map(costs.__getitem__, rows), strict=True))
 
     def _subtract_load(self, key: tuple[tuple[Stage, ...], str]) -> dict[str, int]:
         stages, resource = key
@@ -173,6 +189,7 @@ class Capacity:
         self.fewest_slots = max(0, min([least[name] // amount for name, amount in self.own_request], default=0))
         """How many pods of the group fit on the fullest node if all have the largest request."""
         self.has_rivals = not self.is_ample and bool(contested)
+        self._costs: Memo[Request, dict[str, float]] = Memo(self._compute_costs)
         self.rival_weight: Memo[Request, float] = Memo(self._weigh_rivals)
         """The weight of all rivals against a request."""
 
@@ -189,11 +206,7 @@ class Capacity:
 
     def list_costs(self, nodes: Collection[str], request: Request) -> list[float]:
         """Return the sorted costs for a request of nodes that have no pods of the group."""
-        by_resource = []
-        for name, amount in request:
-            too_little, scale = self._reserved[name] + amount - 1, self._demand.scale.get(name) or 1
-            by_resource.append([(free - too_little) / scale if free > too_little else 0 for free in self._list_free(name, nodes)])
-        return sorted(map(min, zip(*by_resource, strict=True)))
+        return sorted(map(self._costs[request].__getitem__, nodes))
 
     def count_sure_slots(self, nodes: Collection[str], *, is_one_per_node: bool) -> int:
         """Return how many pods of the group some nodes take together, wherever the rivals are."""
@@ -223,6 +236,14 @@ class Capacity:
     def _return_own_load(self, resource: str) -> dict[str, int]:
         free = self._demand.free[self._stages, resource]
         return free | {node: free[node] + amount for node, amount in self._own.load[resource].items()}
+
+    def _compute_costs(self, request: Request) -> dict[str, float]:
+        needed = tuple([(name, self._reserved[name] + amount) for name, amount in request])
+        own = {
+            node: self._demand.compute_cost([self.free[name][node] for name, _ in needed], needed)
+            for node in self._own.load["pods"]
+        }
+        return self._demand.costs(self._stages, needed) | own
 
     def _weigh_rivals(self, request: Request) -> float:
         """Return the weight of all rivals. Each fault adds the load of the heaviest node or zone, which it may displace."""

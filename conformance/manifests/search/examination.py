@@ -323,11 +323,13 @@ class _Examiner:
 
     def _search_in_mode(self, mode: Mode) -> Search:
         """Search the group in one mode. Start again with twice the depth or the width whenever that turns out to be too small."""
-        if self._walks_first:  # They expect a violation, and their witnesses name nodes.
+        if self._walks_first or self._witnesses:  # Such walks expect a violation, and witnesses name nodes.
             self._width = None
         while True:
             self._effort.allow(inf)
-            search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth, self._width), self._is_reported)
+            search = Search(
+                World(self._scope, self._effort, mode, self._reductions, self._depth, self._width), self._select_reported
+            )
             self._searches.append(search)
             try:
                 self._run(search, mode)

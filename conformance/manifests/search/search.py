@@ -109,12 +109,12 @@ class _Graph:
 class Search:
     """Looks for violations in a `World`. It can be resumed after its effort was exhausted.
 
-    On an abridged topology, it raises NeedsAllNodes as soon as it finds a violation that `is_reported`.
+    On an abridged topology, it raises NeedsAllNodes as soon as it finds a violation that `select_reported` keeps.
     """
 
-    def __init__(self, world: World, is_reported: Callable[[Target], bool] = lambda _: True) -> None:
+    def __init__(self, world: World, select_reported: Callable[[list[Target]], list[Target]] = list) -> None:
         self.world = world
-        self._is_reported = is_reported
+        self._select_reported = select_reported
         self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
         self.judge = PropertyChecker(world, self.reconciling)
@@ -215,7 +215,7 @@ class Search:
                 self._record(target, [[*states] for states in path])
 
     def _record(self, target: Target, path: Path) -> None:
-        if self.world.topology.omitted and self._is_reported(target):
+        if self.world.topology.omitted and self._select_reported([target]):
             raise NeedsAllNodes
         self.findings.add(target, path)
 

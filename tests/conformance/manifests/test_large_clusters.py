@@ -18,6 +18,7 @@ from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.manifests.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.search.deciding import decide_invariants
 from kubeproof.conformance.manifests.search.examination import examine
 from kubeproof.conformance.manifests.state import NOWHERE, PENDING, change_phase
 from kubeproof.conformance.manifests.steps.placing import compute_outlook
@@ -25,12 +26,18 @@ from kubeproof.conformance.manifests.steps.starting import build_initial_state
 from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.selectors import Requirement, Selector
 from tests.conformance.manifests import builders as b
 from tests.sampling import sample
 
 WHOLE = ALL._replace(abridging=False)
 EVENTS = ("rollout", "drain", "upgrade", "node_loss", "zone_loss", "drain,node_loss", "zone_loss,drain")
+INVARIANTS = (
+    'objects("deployments").all(each, each.status.availableReplicas >= 1)',
+    'objects("pods").size() <= 5',
+    'objects("nodes").size() >= 21',
+)
 
 
 def build_dump(nodes: int, workloads: int):
@@ -84,6 +91,18 @@ def test_omitting_empty_nodes_changes_no_examination(seed: int) -> None:
     cluster = Cluster(build_random_dump(Random(seed)))
     scope = Scope(cluster, cluster.inventory.workloads[:1], EVENTS[seed % len(EVENTS)])
     abridged, whole = [replace(examine(scope, 1_000_000, Limits(), reductions), seconds=0) for reductions in (ALL, WHOLE)]
+    assert abridged == whole
+
+
+@pytest.mark.parametrize("seed", sample(range(12), range(3)))
+def test_omitting_empty_nodes_changes_no_verdict_of_an_invariant(seed: int) -> None:
+    invariant = Invariant("kept", INVARIANTS[seed % len(INVARIANTS)]).resolve()
+    cluster = Cluster(replace(build_random_dump(Random(seed)), invariants=(invariant,)))
+    scope = Scope(cluster, cluster.inventory.workloads[:1], EVENTS[1 + seed % 4])
+    abridged, whole = [
+        [replace(each, seconds=0) for each in decide_invariants(scope, ["kept"], 1_000_000, Limits(), reductions)]
+        for reductions in (ALL, WHOLE)
+    ]
     assert abridged == whole
 
 
