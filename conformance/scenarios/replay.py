@@ -166,7 +166,7 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     """Make the Run again, and note in `details` how far that has come."""
     comparison = Comparison(run)
     details.steps = maker.steps
-    details.evidence = [Evidence(path, None, sentence) for sentence in number_steps(maker.sentences)]
+    details.evidence = evidence = [Evidence(path, None, sentence) for sentence in number_steps(maker.sentences)]
     details.sentences = [*maker.sentences] or UNSET
     try:
         findings = maker.make(comparison)
@@ -174,7 +174,12 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     finally:
         details.events = comparison.events
     if findings:
-        first, *others = (PropertyViolation(each.property, each.message, [], advice=each.advice or UNSET) for each in findings)
+        first, *others = (
+            PropertyViolation(
+                each.property, each.message, evidence[: each.step] if maker.is_by_hand else [], advice=each.advice or UNSET
+            )
+            for each in findings
+        )
         details.reproduced = first
         details.also_reproduced = others or UNSET
 
@@ -233,6 +238,8 @@ class Replayer(NamedTuple):
     steps: int | None = None
     sentences: Sequence[str] = ()
     used: Collection[Demand] = ()
+    is_by_hand: bool = False
+    """Whether the path may go on after a violation, whose `step` is then the number of steps that have led to it."""
 
 
 def _choose_replayer(
@@ -324,7 +331,7 @@ def _make_counterexample_replayer(
 
     sentences = Renaming(recorded.read_names(header)).rename(recorded.describe_steps(model, way, marks_loop=not is_by_hand))
     used = {CUSTOM_MODEL} if own else {CUSTOM_NODE} if node else set()
-    return Replayer(make, len(way), sentences, used)
+    return Replayer(make, len(way), sentences, used, is_by_hand)
 
 
 def compare_path(comparison: Comparison, scenario: Scenario, model: Model, way: recorded.Way) -> int:

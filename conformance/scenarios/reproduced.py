@@ -95,7 +95,7 @@ def list_findings_on_path(model: Model, way: Way, expected: Sequence[str]) -> li
     for steps, state in enumerate(states):
         for wanted in (*model.always, *model.observable):
             if wanted.id not in found and is_present(wanted, state):
-                found[wanted.id] = _make_finding(model, way[:steps], wanted.id, wanted.sentence)
+                found[wanted.id] = _make_finding(model, way[:steps], wanted.id, wanted.sentence)._replace(step=steps)
     return sorted(found.values(), key=lambda finding: (finding.property not in expected, finding.property in hazards))
 
 

@@ -51,9 +51,12 @@ def test_each_hazard_is_reported_at_the_step_at_which_the_page_tags_it(tmp_path,
     assert (replayed["verdict"], checked["verdict"]) == ("holds", "violated")
     for found in ([replayed["reproduced"], *replayed.get("also_reproduced", ())], checked["violations"]):
         assert {each["property"]: int(each["message"].split()[-2]) for each in found} == tags
+    assert {each["property"]: len(each["evidence"]) for each in checked["violations"]} == tags
     for command, heading in (("replay", "REPRODUCED"), ("check", "HAZARD")):
         text = run([command, "path.ndjson"], tmp_path).stdout
         assert text.count(f"{heading} ") == len(tags), text
+    assert f" {tags['more_pods']}. " in text
+    assert f" {tags['more_pods'] + 1}. " not in text, "the steps after a hazard are not its cause"
 
 
 def test_verify_checks_a_saved_path(tmp_path):
