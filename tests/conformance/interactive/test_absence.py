@@ -6,6 +6,7 @@ from itertools import islice
 import pytest
 from msgspec.structs import replace
 
+from kubeproof.conformance.commands.explore.inputs import UserInputs, load_input
 from kubeproof.conformance.explore.system import Recoverable
 from kubeproof.conformance.interactive import search
 from kubeproof.conformance.interactive.absence import _build_models
@@ -14,6 +15,7 @@ from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
+from tests.commands import ROOT
 
 ALL_FAULTS = f"fault={','.join(faults.KINDS)}"
 
@@ -132,3 +134,9 @@ def test_the_reduced_searches_report_their_progress_and_obey_the_limit(monkeypat
     assert [progress.depth for progress in later] == [0, 0, 0]
     assert later[0].states < later[-1].states
     assert start.find("bound_once", states_max=50).outcome == "limit"
+
+
+@pytest.mark.slow
+def test_the_example_has_no_stranded_pod_within_a_tenth_of_the_limit():
+    scenario = load_input("failover", [ALL_FAULTS], UserInputs([str(ROOT / "conformance/cli/examples/billing.yaml")]))
+    assert Stepper(scenario).start.find("stranded_pod", states_max=search.STATES_MAX // 10).outcome == "unreachable"
