@@ -118,7 +118,8 @@ class Api:
 
     def _read_namespace(self, name: str) -> Json:
         self._prepare(name, "default")
-        return self.handle(get(NAMESPACES.path("", name))).body
+        namespace: Json = self.handle(get(NAMESPACES.path("", name))).body
+        return namespace
 
     def apply_defaults(self, value: Json) -> Json:
         """Return an object as the server would store it. Raises InvalidInput."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 
 from kubeproof.conformance.manifests.cluster.api import RESOURCES, Admissions, Api
-from kubeproof.conformance.manifests.cluster.jobs import derive_job, is_recurring, is_selected
+from kubeproof.conformance.manifests.cluster.jobs import derive_job, find_selected, is_recurring
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.cluster.routes import Routes
 from kubeproof.conformance.manifests.cluster.storage import Storage
@@ -63,6 +63,9 @@ class Inventory:
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [value for ref, value in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
+        self._by_kind: dict[str, list[Json]] = {}
+        for value in self.objects:
+            self._by_kind.setdefault(value["kind"], []).append(value)
         self.api = Api(self.objects, limits, problem.release, problem.minor, admissions)
         self.nodes = [_complete_node(value) for value in self.list_kind("Node")]
         if not self.nodes:
@@ -87,7 +90,7 @@ class Inventory:
 
     def list_kind(self, kind: str) -> list[Json]:
         """Return the objects of a built-in kind."""
-        return [value for value in self.objects if value["kind"] == kind]
+        return [*self._by_kind.get(kind, ())]
 
     def is_portless(self, service: Json, workload: Workload) -> bool:
         """Whether a Service selects the pods of a workload without sending them traffic. A rerouting has its own ports."""
@@ -162,10 +165,17 @@ class Inventory:
         limits = find_autoscaler_limits(self.objects)
         change = self.problem.change
         resets = dict(change.resets)
+        deployer = self.problem.deployer
+        recurring = {ref: value for ref, value in given.items() if is_recurring(value, self.budgets, deployer)}
+        jobs = {ref: job for ref, value in recurring.items() if ref not in removed and (job := derive_job(value, deployer))}
+        selected = find_selected(jobs, self.budgets)
         for ref, value in given.items():
-            if is_recurring(value, self.budgets, self.problem.deployer):
-                if ref not in removed:
-                    yield from self._derive_recurring(ref, value)
+            if ref in recurring:
+                if ref in jobs and (deployer or ref in selected):
+                    job = self._apply_defaults(jobs[ref], None)
+                    yield Workload(
+                        ref, job, job, is_recurring=True, is_transient=ref not in selected, order=self.find_order(value)
+                    )
             elif ref in owners:
                 installed = self._apply_defaults(old[ref], limits.get(ref)) if ref in old else None
                 updated = None if ref in removed else installed
@@ -195,13 +205,6 @@ class Inventory:
                 pod = value if has_started else self.api.apply_defaults(value)
                 updated = None if ref in removed and not find_controller_ref(value) else pod
                 yield Workload(ref, pod, updated, pods=(value,) if has_started else (), is_load=bool(find_controller_ref(value)))
-
-    def _derive_recurring(self, ref: Ref, value: Json) -> Iterator[Workload]:
-        if job := derive_job(value, self.problem.deployer):
-            is_transient = not is_selected(job, self.budgets)
-            if self.problem.deployer or not is_transient:
-                job = self._apply_defaults(job, None)
-                yield Workload(ref, job, job, is_recurring=True, is_transient=is_transient, order=self.find_order(value))
 
     def find_order(self, value: Json) -> Order:
         """Return when the deployer applies an object. The installation of a dump is over."""

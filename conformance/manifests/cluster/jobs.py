@@ -9,15 +9,16 @@ The Job has a TTL if there are times when no finished pod is left.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import UTC
 
+from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.state import NOW
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_deleted, is_hook
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import derive_job_pod_labels, find_selecting
-from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.inputs.jobs import derive_job_pod_labels, read_selector
+from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver import schedules
 
 TTL = "ttlSecondsAfterFinished"
@@ -34,7 +35,7 @@ def is_recurring(value: Json, budgets: Sequence[Json], deployer: Deployer | None
         return bool(value["kind"] == "CronJob")
     if not is_hook(value, deployer or guess_deployer([value])) or (value.get("status") or {}).get("startTime"):
         return False
-    return bool(deployer) or HOOK in value["metadata"]["annotations"] or is_selected(value, budgets)
+    return bool(deployer) or HOOK in value["metadata"]["annotations"] or bool(find_selected({make_ref(value): value}, budgets))
 
 
 def derive_job(value: Json, deployer: Deployer | None) -> Json | None:
@@ -52,10 +53,12 @@ def derive_job(value: Json, deployer: Deployer | None) -> Json | None:
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": spec}
 
 
-def is_selected(job: Json, budgets: Sequence[Json]) -> bool:
-    """Return whether a budget selects the pods of a Job."""
-    labels = derive_job_pod_labels(job["metadata"]["name"], job["spec"]["template"])
-    return bool(find_selecting(budgets, job["metadata"]["namespace"], labels))
+def find_selected(jobs: Mapping[Ref, Json], budgets: Sequence[Json]) -> set[Ref]:
+    """Return those of some Jobs whose pods a budget selects."""
+    by_labels = LabelIndex(
+        (ref, ref.namespace, derive_job_pod_labels(ref.name, job["spec"]["template"])) for ref, job in jobs.items()
+    )
+    return {ref for budget in budgets for ref in by_labels.select(read_selector(budget), budget["metadata"]["namespace"])}
 
 
 def _derive_job_spec(cron_job: Json) -> Json:

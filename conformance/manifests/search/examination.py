@@ -37,7 +37,7 @@ from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
 from kubeproof.conformance.manifests.state import Promise
 from kubeproof.conformance.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
-from kubeproof.conformance.manifests.world.topology import NeedsWidth
+from kubeproof.conformance.manifests.world.topology import NeedsSpares
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope, World, is_subject
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -158,7 +158,7 @@ class _Examiner:
         self._effort = Effort(limits)
         self._began = process_time()
         self._depth = scope.first_depth
-        self._width = scope.first_width if reductions.abridging and scope.traits.can_abridge else None
+        self._spares = scope.first_spares if reductions.abridging and scope.traits.can_abridge else None
         self._searches: list[Search] = []
         self._focus: list[Target] = [("available", service) for service in services]
         self._suspects: Collection[Target] | None = self._focus or None
@@ -322,22 +322,22 @@ class _Examiner:
                 self._kept.add(service)
 
     def _search_in_mode(self, mode: Mode) -> Search:
-        """Search the group in one mode. Start again with twice the depth or the width whenever that turns out to be too small."""
+        """Search the group in one mode. Start again with twice the depth or the spares whenever these do not suffice."""
         if self._walks_first or self._witnesses:  # Such walks expect a violation, and witnesses name nodes.
-            self._width = None
+            self._spares = None
         while True:
             self._effort.allow(inf)
             search = Search(
-                World(self._scope, self._effort, mode, self._reductions, self._depth, self._width), self._select_reported
+                World(self._scope, self._effort, mode, self._reductions, self._depth, self._spares), self._select_reported
             )
             self._searches.append(search)
             try:
                 self._run(search, mode)
             except NeedsDepth:
                 self._depth *= 2
-            except (NeedsWidth, NeedsAllNodes) as need:
+            except (NeedsSpares, NeedsAllNodes) as need:
                 self._searches.pop()  # The next search visits the same states.
-                self._width = 2 * self._width if self._width and isinstance(need, NeedsWidth) else None
+                self._spares = 2 * self._spares if self._spares and isinstance(need, NeedsSpares) else None
             else:
                 return search
             finally:

@@ -21,7 +21,7 @@ COMPARISONS = ("Gt", "Lt")
 class Likeness(NamedTuple):
     """What tells nodes apart for a group."""
 
-    words: Collection[str] | None
+    words: frozenset[str] | None
     """All keys and values in its rules about nodes. None: every node is different."""
     has_zones: bool = True
     """Whether it matters which nodes share a zone."""

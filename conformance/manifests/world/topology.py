@@ -44,7 +44,7 @@ TAINTS = {
 }
 
 
-class NeedsWidth(Exception):
+class NeedsSpares(Exception):
     """All nodes that an abridged topology keeps of a block are in use."""
 
 
@@ -55,10 +55,10 @@ class Resolution(NamedTuple):
     """Nodes that fit at least this many of the group's pods count as equal in capacity."""
     is_merged: bool
     """Whether each block is to become one node of unlimited capacity."""
-    width: int | None
-    """Is given if a block keeps only so many nodes and a stand-in."""
+    spares: int | None
+    """Is given if a block may omit nodes, as long as it keeps so many empty ones and a stand-in."""
     occupied: Collection[str]
-    """The nodes on which the group has pods at the start. There are fewer than `width`."""
+    """The nodes on which the group has pods at the start."""
 
 
 class Topology:
@@ -86,8 +86,12 @@ class Topology:
         self._blocks: list[slice] = []
         """The nodes that may change places."""
         shapes: dict[str, list[tuple[str, int]]] = {zone: [] for zone in self.zones}
+        occupied = {*resolution.occupied}
+        own = {key: occupied.intersection(block) for key, block in blocks.items()}
+        # All blocks keep the same number of nodes, so that equal zones stay interchangeable.
+        width = resolution.spares + max(map(len, own.values())) if resolution.spares else None
         for (zone, kind, room), block in sorted(blocks.items()):
-            self._add(block, self.zones.index(zone))
+            self._add(block, self.zones.index(zone), own[zone, kind, room], width)
             shapes[zone].append((kind + room, 1 if resolution.is_merged else len(block)))
         self.nodes = [classes.by_name[name] for name in self.names]
         self._alike = self._group_equal_zones(shapes)
@@ -130,12 +134,12 @@ class Topology:
         return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
 
     def list_representatives(self, state: State) -> list[int]:
-        """Return one node, the first, for each combination of block and contents. Raises NeedsWidth."""
+        """Return one node, the first, for each combination of block and contents. Raises NeedsSpares."""
         last = len(state.nodes) - 1
         # The nodes are visited in reverse, so that the first one overwrites the others.
         first = dict(zip(zip(self.block_of[::-1], state.nodes[::-1], strict=True), range(last, -1, -1), strict=True))
         if self.omitted and not self.omitted.keys().isdisjoint(first.values()):
-            raise NeedsWidth
+            raise NeedsSpares
         return sorted(first.values())
 
     def collect_names(self, nodes: Collection[int]) -> set[str]:
@@ -143,13 +147,12 @@ class Topology:
         represented = set().union(*[self.members[self.block_of[node]] for node in nodes if node in self.omitted])
         return represented.difference(self.names) | {self.names[node] for node in nodes}
 
-    def _add(self, block: list[str], zone: int) -> None:
-        _, is_merged, width, occupied = self._resolution
+    def _add(self, block: list[str], zone: int, own: set[str], width: int | None) -> None:
+        is_merged = self._resolution.is_merged
         start = len(self.names)
         kept = block[:1] if is_merged else block
         movable = len(kept)
         if width and len(kept) > width + 1:
-            own = {*occupied}.intersection(block)
             *empty, stand_in = [name for name in block[: width + 1] if name not in own][: width + 1 - len(own)]
             kept = [*self._classes.sort([*own, *empty]), stand_in]
             movable = width

@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.cluster.stoppages import Stoppages
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.manifests.detail import EARLY_JOBS, Detail, runs_with_event
 from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import Stage, includes_any, parse_event
+from kubeproof.conformance.manifests.events import FAULTS, Stage, includes_any, parse_event
 from kubeproof.conformance.manifests.outcomes import Verb
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.simplifications import TERMINATING_PODS
@@ -157,13 +157,15 @@ class Scope:
         """Whether Jobs start with the event, and not with the installation."""
         self.traits = Traits(cluster.inventory, cluster.stoppages, self.group, stages, self.capacity, invariants, detail)
         self.pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
-        self.first_depth = SPARE_DEPTH + max(self.pods_per_node.values(), default=0)
-        self.first_width = self.traits.peak + sum(len(stage.events) for stage in stages) + 1
-        """So many nodes of a block mostly suffice: one for each pod, one for each fault, and one that stays empty."""
+        most = max(self.pods_per_node.values(), default=0)
+        self.first_depth = SPARE_DEPTH + most
+        faults = sum(event in FAULTS for stage in stages for event in stage.events)
+        self.first_spares = max(0, self.traits.peak - self.pods_per_node.total()) + faults * max(1, most) + 1
+        """So many empty nodes of a block mostly suffice: one for each new or displaced pod, and one that stays empty."""
 
 
 class World:
-    """A scope under some reductions. With a `width`, its topology is abridged."""
+    """A scope under some reductions. With `spares`, its topology is abridged."""
 
     def __init__(
         self,
@@ -172,7 +174,7 @@ class World:
         mode: Mode = "alone",
         reductions: Reductions = ALL,
         depth: int = 0,
-        width: int | None = None,
+        spares: int | None = None,
     ) -> None:
         self.scope = scope
         self.effort = effort
@@ -183,8 +185,13 @@ class World:
         self.is_merged = is_merged = mode == "merged"
         words = traits.collect_node_words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
         has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
-        likeness = Likeness(words, has_zones or bool(scope.stoppages), scope.stoppages, inventory.problem.failing)
-        resolution = Resolution(depth or scope.first_depth, is_merged, width, scope.pods_per_node)
+        likeness = Likeness(
+            None if words is None else frozenset(words),
+            has_zones or bool(scope.stoppages),
+            scope.stoppages,
+            inventory.problem.failing,
+        )
+        resolution = Resolution(depth or scope.first_depth, is_merged, spares, scope.pods_per_node)
         self.topology = Topology(scope.cluster.node_classes, scope.capacity, likeness, resolution)
         self.hosts = Hosts()
         self.met: set[Simplification] = set()

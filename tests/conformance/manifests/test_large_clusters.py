@@ -106,7 +106,7 @@ def test_omitting_empty_nodes_changes_no_verdict_of_an_invariant(seed: int) -> N
     assert abridged == whole
 
 
-def list_best_zones(nodes: int, width: int | None) -> set[str]:
+def list_best_zones(nodes: int, spares: int | None) -> set[str]:
     """Return where a further pod goes if a zone of a single node has one pod, and a zone of all others has three."""
     constraints = [
         b.spread("web", key, whenUnsatisfiable="ScheduleAnyway")["topologySpreadConstraints"][0] for key in (b.HOST, b.ZONE)
@@ -116,7 +116,7 @@ def list_best_zones(nodes: int, width: int | None) -> set[str]:
     objects[0]["metadata"]["labels"][b.ZONE] = "small"
     pods = [b.running(owner, f"web-{node}", f"n{node}") for node in range(4)]
     cluster = Cluster(Problem((*objects, owner, *pods)))
-    world = World(Scope(cluster, cluster.inventory.workloads, "drain"), Effort(Limits()), width=width)
+    world = World(Scope(cluster, cluster.inventory.workloads, "drain"), Effort(Limits()), spares=spares)
     state, (first, *_) = build_initial_state(world)
     outlook, _ = compute_outlook(world, state, NOWHERE, change_phase(first.pod, PENDING))
     return {world.topology.zones[world.topology.zone_of[world.topology.block_of.index(block)]] for block, _ in outlook.bindings}
@@ -125,7 +125,7 @@ def list_best_zones(nodes: int, width: int | None) -> set[str]:
 def test_the_scores_count_the_omitted_nodes() -> None:
     """A pod on a host counts for more if there are more hosts."""
     assert list_best_zones(7, None) == {"small", "z0"}
-    assert list_best_zones(60, None) == list_best_zones(60, 5) == {"z0"}
+    assert list_best_zones(60, None) == list_best_zones(60, 2) == {"z0"}
 
 
 def test_a_search_that_uses_all_kept_nodes_is_repeated_with_more() -> None:
@@ -133,7 +133,7 @@ def test_a_search_that_uses_all_kept_nodes_is_repeated_with_more() -> None:
     cluster = Cluster(Problem((*b.nodes(30, 1), owner, *[b.running(owner, f"web-{index}", "n0") for index in range(3)])))
     scope = Scope(cluster, cluster.inventory.workloads, "drain")
     expected = examine(scope, 1_000_000, Limits(), WHOLE).states
-    scope.first_width = 2
+    scope.first_spares = 1
     assert examine(scope, 1_000_000, Limits(), ALL).states == expected
 
 
