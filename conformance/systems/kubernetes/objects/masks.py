@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 from typing import Any
 
 import msgspec
@@ -38,7 +39,13 @@ _encode = msgspec.json.Encoder(order="sorted").encode
 
 def is_masked(value: object) -> bool:
     """Whether a value is a string with a placeholder."""
-    return isinstance(value, str) and _PLACEHOLDER.search(value) is not None
+    return isinstance(value, str) and _has_placeholder(value)
+
+
+@lru_cache(maxsize=4096)
+def _has_placeholder(text: str) -> bool:
+    """The search is slow, and the objects that a controller has read share most of their strings."""
+    return _PLACEHOLDER.search(text) is not None
 
 
 def may_be_same(path: Iterable[object], one: object, other: object) -> bool:
@@ -105,7 +112,7 @@ def _list_masked(value: Any, keys: Keys) -> Iterator[Keys]:
     elif isinstance(value, list):
         for item in value:
             yield from _list_masked(item, keys)
-    elif is_masked(value) or (_is_digest(value) and not FIELDS.isdisjoint(keys)):
+    elif is_masked(value) or (not FIELDS.isdisjoint(keys) and _is_digest(value)):
         yield keys
 
 

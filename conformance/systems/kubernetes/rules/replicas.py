@@ -207,10 +207,9 @@ def available_pods_are_counted(write: Write, history: History) -> Check:
 
 def _has_predecessor(write: Write, history: History) -> bool:
     """Whether a cache may still have another object of the same name."""
-    namesakes = (
-        state.get(write.kind, name(write.value), namespace(write.value)) for state in history.iter_recent_states(write.kind)
-    )
-    return any(namesake and uid(namesake) != uid(write.value) for namesake in namesakes)
+    own_name, own_namespace, own_uid = name(write.value), namespace(write.value), uid(write.value)
+    namesakes = (state.get(write.kind, own_name, own_namespace) for state in history.iter_recent_states(write.kind))
+    return any(namesake and uid(namesake) != own_uid for namesake in namesakes)
 
 
 @converged("pods", *REPLICA_CONTROLLERS.values(), source=SET_PAGE + "#how-a-replicaset-works")
