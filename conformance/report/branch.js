@@ -14,10 +14,11 @@ for (const root of document.querySelectorAll(".branch")) {
     return pen.measureText(text).width;
   }
 
-  // A unit stays with its number, and only a word that fits no line is divided.
+  // A unit stays with its number, and only a word that fits no line is divided, if possible after a hyphen, a dot or a slash.
   function wrap(text, room, weight) {
     const fits = (line) => measure(line.trimEnd(), weight) <= room, lines = [""];
-    for (const part of text.split(/(?<= )(?!m?s\b)/).flatMap((word) => (fits(word) ? [word] : [...word]))) {
+    const divide = (parts, where) => parts.flatMap((part) => (fits(part) ? [part] : part.split(where)));
+    for (const part of [/(?<= )(?!m?s\b)/, /(?<=[-./])/, /(?:)/u].reduce(divide, [text])) {
       if (lines.at(-1) && !fits(lines.at(-1) + part)) lines.push("");
       lines[lines.length - 1] += part;
     }
@@ -141,7 +142,7 @@ for (const root of document.querySelectorAll(".branch")) {
     return [
       has("fault") && "Violet is a fault.",
       has("delay") && "Yellow is the delay that it causes.",
-      has("write") && "A line leads from a request to a dot where it takes effect.",
+      lanes.some((lane) => lane.marks.some((mark) => mark.begin < mark.end)) && "A line leads from a request to a dot where it takes effect.",
       has("rejected") && "A ring is a request that fails.",
       has("leader") && "Blue is a change of the leader.",
       items.some((item) => item.is_cited) && "Red is the write of the finding.",

@@ -13,6 +13,7 @@ import msgspec
 from msgspec import Struct
 
 from kubeproof.conformance.report.history import History
+from kubeproof.conformance.report.lines import make_printable
 
 MARKS = {"election": "leader", "release": "leader", "failure": "rejected", "recovery": "recovery"}
 """The kind of the mark of each action that is not an ordinary write."""
@@ -77,6 +78,12 @@ class _Step(Struct):
     until_ms: float | None = None
     delays: list[_Step] = []
 
+    def __post_init__(self) -> None:
+        # XML forbids control characters, so with one of them a download would not open.
+        self.machine, self.sentence, self.process, self.target = map(
+            make_printable, (self.machine, self.sentence, self.process, self.target)
+        )
+
 
 def lay_out_branch(history: History) -> Branch | None:
     """Return the drawing, or None for a Run that has nothing to draw, or whose events were edited beyond recognition."""
@@ -92,9 +99,11 @@ def lay_out_branch(history: History) -> Branch | None:
     if not lanes:
         return None
     options = history.header.options
-    name = str(options.get("hazard") or options.get("property") or "branch")
-    cluster = f"Kubernetes {options.get('release', '')}".strip()
+    name = make_printable(str(options.get("hazard") or options.get("property") or "branch"))
+    cluster = make_printable(f"Kubernetes {options.get('release', '')}".strip())
     introduction = f'This is a branch of "kubeproof explore sweep", on its reference cluster of {cluster}.'
+    if "fault" in options and options["fault"] is None:
+        introduction += " It has no fault."
     if start := [step.sentence for step in steps if step.action == "start"]:
         introduction += f" At the start, {'; '.join(start)}."
     finding = next((step.sentence for step in steps if step.action == "finding"), "")
@@ -128,24 +137,32 @@ def _fill_lanes(steps: Sequence[_Step]) -> list[Lane]:
     return [lanes[key] for key in sorted(lanes)]
 
 
-def _select_captioned(steps: Sequence[_Step]) -> Iterator[_Step]:
-    """Yield the write of the finding or else the last step, each recovery, and each new leader with one of its writes.
+def _select_captioned(steps: list[_Step]) -> Iterator[_Step]:
+    """Yield the first write, those that explain the finding, each new leader with one of its writes, and each recovery.
 
-    A harmful write often repeats or contradicts a similar one, which is therefore the best to show of a successor.
+    Older Runs do not say which steps are writes, so all of theirs get a caption.
     """
-    chosen: list[_Step] = []
-    for number, cited in enumerate(steps):
-        if cited.is_cited:
-            similar = [step for step in steps[:number] if step.write == cited.write and step.action != "failure"]
-            chosen = [*similar[-1:], cited]
-    yield from chosen or steps[-1:]
+    writes = [step for step in steps if step.sent_ms is not None]
+    explaining = _select_cited(writes)
+    if not explaining and writes[-1:] == steps[-1:]:  # The last write of a whole run is often a routine update.
+        explaining = [*[step for step in writes if step.action not in ("update", "failure")][-1:], *writes[-1:]]
+    yield from (*writes[:1], *explaining)
     for number, step in enumerate(steps):
-        if MARKS.get(step.action) in ("leader", "recovery"):
+        if step.sent_ms is None or MARKS.get(step.action) == "leader":
             yield step
-        if step.action == "election" and step.process:
-            own = [later for later in steps[number + 1 :] if later.process == step.process and later.sent_ms]
-            if not any(each in chosen for each in own):
+        if step.action == "election":
+            own = [later for later in steps[number + 1 :] if later.process == step.process and later.sent_ms is not None]
+            if not any(each in explaining for each in own):
                 yield from own[:1]
+
+
+def _select_cited(writes: Sequence[_Step]) -> list[_Step]:
+    """Return the write of the finding, and the last similar one before it, which it often repeats or contradicts."""
+    for number, cited in enumerate(writes):
+        if cited.is_cited:
+            similar = [step for step in writes[:number] if step.write == cited.write and step.action != "failure"]
+            return [*similar[-1:], cited]
+    return []
 
 
 def _tell(step: _Step) -> str:

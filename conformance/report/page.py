@@ -57,7 +57,7 @@ def write_page(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
         diagnosis=diagnosis,
         branches=_attach_branches(diagnosis, sections),
         last_line=click.unstyle(format_last_line(diagnosis, has_failed=is_failure)),
-        extent=[] if is_failure else diagnosis.list_extent(),
+        extent=diagnosis.list_extent() if diagnosis.partial and not is_failure else [],  # The header has the counts.
         colour=_choose_colour(diagnosis, is_failure=is_failure),
     )
     file.write(page.encode("utf-8", "replace"))

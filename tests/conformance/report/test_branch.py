@@ -2,8 +2,10 @@
 
 import json
 import re
+from functools import cache
 from itertools import combinations
 from pathlib import Path
+from xml.etree import ElementTree
 
 import pytest
 
@@ -26,6 +28,7 @@ __all__ = ["open_page"]
 WIDTHS = [1280, 390]
 LEADER = "kube-controller-manager-2"
 SUCCESSOR = "kube-controller-manager-3"
+LONG_NAME = "payments-reconciliation-settlement-worker-europe-west-6b5bd68754-gpbbr"
 MEASURE = """(picture) => {
   const measure = (each) => ({ ...each.getBoundingClientRect().toJSON(), kind: each.classList.value, text: each.textContent });
   const list = (selector) => [...picture.querySelectorAll(selector)].map(measure);
@@ -39,6 +42,10 @@ def make_events(*steps):
 
 def lay_out(*steps):
     return lay_out_branch(History(Header(system="sweep"), make_events(*steps)))
+
+
+def step(time_ms, process, what, **more):
+    return what.split()[0], time_ms, {"process": process, "sent_ms": time_ms, "write": what, **more}
 
 
 def list_captions(drawn):
@@ -64,18 +71,29 @@ def test_faults_and_requests_last_from_their_start_to_their_end_or_to_that_of_th
     assert len(drawn.steps) == 7
 
 
-@pytest.mark.parametrize(("second", "captions"), [("create pod", [2, 4, 6]), ("delete pod", [1, 2, 3, 6])])
+@pytest.mark.parametrize(("second", "captions"), [("create pod", [0, 2, 4, 6]), ("delete pod", [0, 1, 2, 3, 6])])
 def test_the_successor_has_a_caption_for_its_similar_write_or_else_for_its_first(second, captions):
-    def step(time_ms, process, what, **more):
-        return what.split()[0], time_ms, {"process": process, "sent_ms": time_ms, "write": what, **more}
-
+    earlier = step(0, "user", "create ReplicaSet"), step(1, "old", "create pod")
     successor = step(2, "new", "election"), step(3, "new", "update pod"), step(4, "new", second), step(5, "new", "update pod")
     harmful = step(6, "old", "create pod", is_cited=True)
-    assert list_captions(lay_out(step(1, "old", "create pod"), *successor, harmful, step(7, "other", "bind pod"))) == captions
+    assert list_captions(lay_out(*earlier, *successor, harmful, step(7, "other", "bind pod"))) == captions
 
 
-def test_an_older_run_gets_marks_and_an_edited_one_another_picture():
-    assert list_captions(lay_out(("pause", 0, {}), ("create", 9, {}))) == [9]
+def test_a_finding_without_a_write_is_explained_by_more_than_routine_updates():
+    writes = "update StatefulSet", "create pod", "delete pod", "update Node", "update Node"
+    steps = [step(number, "manager", what) for number, what in enumerate(writes)]
+    assert list_captions(lay_out(*steps)) == [0, 2, 4]
+    assert list_captions(lay_out(*steps, ("recovery", 5, {}))) == [0, 5]
+
+
+@pytest.mark.parametrize("fault", [None, [0, "pause", LEADER]])
+def test_a_branch_without_a_fault_says_so(fault):
+    drawn = lay_out_branch(History(Header(system="sweep", options={"fault": fault}), make_events(step(1, "user", "create pod"))))
+    assert ("It has no fault." in drawn.introduction) == (fault is None)
+
+
+def test_an_older_run_names_its_fault_and_an_edited_one_gets_another_picture():
+    assert list_captions(lay_out(("create", 0, {}), ("pause", 1, {}), ("create", 9, {}))) == [0, 1, 9]
     assert lay_out(("pause", 0, {}), ("create", 9, {"sent_ms": "soon"})) is None
     assert lay_out(("pause", 0, {}), ("create", None, {})) is None
 
@@ -87,8 +105,21 @@ def folder(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def found():
-    return Branch(make_plan(moments="writes")).survey(Limits())[1]
+def tell():
+    """A function that runs one branch for a kind of fault. It returns that, its steps, and when LEADER's events were held."""
+    _, found = Branch(make_plan(moments="writes")).survey(Limits())
+
+    @cache
+    def run(kind):
+        own = (each for each in found if each.kind == kind)
+        fault = max(own, key=lambda each: each.target in (LEADER, f"{LEADER}/pods", "cp-2"))
+        branch = Branch(make_plan(moments="writes"))
+        [leader] = [each for each in branch.cluster.components if each.name == LEADER]
+        held = []
+        branch.before_event = lambda: leader.connection and leader.connection.is_holding and held.append(branch.world.next_ms)
+        return branch, tell_branch(branch, fault, Limits()).steps, held
+
+    return run
 
 
 @pytest.fixture(scope="module")
@@ -113,21 +144,15 @@ def hazards_page(folder, paused):
 
 
 @pytest.fixture(scope="module")
-def faults_page(folder, found):
+def faults_page(folder, tell):
     """A page with a branch for each kind of fault, and a last one with all verbs of a story and names that fit no line."""
-    runs = {}
-    for kind in faults.KINDS:
-        fault = max(
-            (each for each in found if each.kind == kind), key=lambda each: each.target in (LEADER, f"{LEADER}/pods", "cp-2")
-        )
-        runs[kind] = map(sweeping._make_event, tell_branch(Branch(make_plan(moments="writes")), fault, Limits()).steps)
+    runs = {kind: map(sweeping._make_event, tell(kind)[1]) for kind in faults.KINDS}
     story = [
         (verb, 900 * number, {"target": f"etcd-{number % 3}", "until_ms": 1000 * number, "sentence": words.format("etcd", 1)})
         for number, (verb, (words, _)) in enumerate(STEPS.items())
     ]
-    runs["story"] = make_events(
-        *story, ("create", 12_000, {"process": "x" * 99, "sentence": HOSTILE + "y" * 99, "is_cited": True})
-    )
+    sentence = f"{HOSTILE}\x1b {LONG_NAME} {'y' * 99}"
+    runs["story"] = make_events(*story, step(12_000, "x" * 99 + "\x00", "create pod", sentence=sentence, is_cited=True))
     for name, events in runs.items():
         with (folder / name).open("wb") as file:
             write_run(file, Header(system="sweep"), events)
@@ -201,18 +226,16 @@ def test_each_kind_of_fault_has_a_band_with_its_text_and_nothing_covers_a_text(o
     assert (delay["left"], delay["width"] > width / 10) == (bands["late_watch"][0]["left"], True)
     assert len({band["text"] for band in story["bands"]}) == len(STEPS)
     assert HOSTILE in list_texts(story, "caption")[-1]
+    lines = page.locator(".branch .caption").last.locator("tspan").all_text_contents()
+    assert [word for word in LONG_NAME.split("-") if not any(word in line for line in lines)] == []
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth && !window.hostile")
     assert errors == []
 
 
-def test_the_delay_of_a_watch_ends_when_its_events_are_delivered(found):
+def test_the_delay_of_a_watch_ends_when_its_events_are_delivered(tell):
     """The oracle is the connection, which holds the events until then."""
-    fault = next(each for each in found if each.kind == "late_watch" and each.target.endswith("/pods"))
-    branch = Branch(make_plan(moments="writes"))
-    [leader] = [each for each in branch.cluster.components if each.name == LEADER]
-    held = []
-    branch.before_event = lambda: leader.connection.is_holding and held.append(branch.world.next_ms)
-    [[delay]] = [step.delays for step in tell_branch(branch, fault, Limits()).steps if step.delays]
+    _, steps, held = tell("late_watch")
+    [[delay]] = [each.delays for each in steps if each.delays]
     assert delay.time_ms < held[0] < held[-1] == pytest.approx(delay.until_ms, abs=1)
 
 
@@ -243,6 +266,7 @@ def test_captions_name_the_harmful_write_and_that_of_the_successor(open_page, ha
 @pytest.mark.parametrize("width", WIDTHS)
 def test_each_card_links_to_its_drawing_and_the_first_comes_early(open_page, hazards_page, paused, width):
     page, _ = open_page(hazards_page, width=width)
+    assert page.text_content("body").count("2 branches, 2 moments") == 1
     assert page.locator(".branch").count() == len(paused.details.observable)
     assert page.locator(".branch").first.bounding_box()["y"] < page.locator(".problem").nth(1).bounding_box()["y"]
     for hazard in paused.details.observable:
@@ -271,10 +295,19 @@ def test_a_download_needs_nothing_of_the_page(open_page, hazards_page, tmp_path)
     assert errors == []
 
 
-def test_a_write_has_the_time_that_the_run_and_its_findings_have():
+@pytest.mark.long
+def test_a_download_opens_whatever_its_names_contain(open_page, faults_page, tmp_path):
+    page, errors = open_page(faults_page)
+    with page.expect_download() as started:
+        page.get_by_text("Download SVG").last.click()
+    started.value.save_as(tmp_path / "story.svg")
+    assert f"{HOSTILE}\\x1b {LONG_NAME}" in "".join(ElementTree.parse(tmp_path / "story.svg").getroot().itertext())
+    assert errors == []
+
+
+def test_a_write_has_the_time_that_the_run_and_its_findings_have(tell):
     """A finding that blames a former leader quotes the time of its write."""
-    branch = Branch(make_plan(moments="writes"))
-    steps = tell_branch(branch, faults.Fault(0, "pause", LEADER), Limits()).steps
+    branch, steps, _ = tell("pause")
     drawn = lay_out_branch(History(Header(system="sweep"), [*map(sweeping._make_event, steps)]))
     pod, time = re.search(r"creates Pod (\S+) at (\S+ s)", branch.checked._leaders._former[0].sentence).groups()
     assert f"{time}: {LEADER} creates pod {pod}" in drawn.steps
