@@ -60,7 +60,9 @@ class Command(click.Command):
             except click.NoSuchOption as error:
                 from kubeproof.conformance.cli.wrong_ids import explain_option
 
-                error.message = "; ".join([error.message.removesuffix("."), *explain_option(error.option_name)]) + "."
+                if hints := [*explain_option(error.option_name)]:
+                    message = "; ".join([error.message.removesuffix("."), *hints]) + "."
+                    raise click.NoSuchOption(error.option_name, message, error.possibilities, ctx) from error
                 raise
         ctx.allow_extra_args = True  # click's own error could not name the command that reads them.
         words = [*args]  # The parser consumes its list.

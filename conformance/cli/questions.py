@@ -30,7 +30,7 @@ IGNORED = (FILLERS - {"guarantee", "guarantees", "k8s", "kubernetes", "promise",
     " some somehow someone something sometimes still suddenly tell these thing things think those too tool tried try trying up"
     " us use using ve very want way went were where won wouldn yet".split()
 )
-COMMAND_LINE = re.compile(r"(?:^(?:\$ |    )|`)(kubeproof (?!help|init)[a-z]+[^`\n\\&|>#]*)", re.MULTILINE)
+COMMAND_LINE = re.compile(r"(?:^(?:\$ |    )|`)(kubeproof (?!help|init)[a-z]+(?:'[^'\n]*'|[^`\n\\&|>#'])*)", re.MULTILINE)
 COMMAND_LENGTH = 100
 NAME_WORDS = 3
 RELATED_WEIGHT = 0.7
@@ -169,14 +169,15 @@ def _list_sentences(document: Document) -> list[str]:
 
 def _describe(query: Query, document: Document) -> Place:
     excerpt = max(_list_sentences(document), key=query.score_sentence, default="")
-    return make_place(document.page, document.title, document.section, excerpt)._replace(command=_find_command(query, document))
+    return make_place(document.page, document.title, document.section, excerpt)._replace(command=_find_command(document, excerpt))
 
 
-def _find_command(query: Query, document: Document) -> str:
-    """Return the section's command line that is nearest to the question, or else the one with which its page opens."""
+def _find_command(document: Document, excerpt: str) -> str:
+    """Return the command line of the excerpt, or the first of its section that has arguments, or the first of its page."""
     introduction = pages.split_sections(pages.read_page(document.page))[0]
-    lines = COMMAND_LINE.findall(document.section.text) or COMMAND_LINE.findall(introduction.text)[:1]
-    line = max(map(str.strip, lines), key=lambda line: (line.count(" ") > 1, query.score_sentence(line)), default="")
+    lines = [line.strip() for line in COMMAND_LINE.findall(f"{excerpt}\n{document.section.text}")]
+    opening = COMMAND_LINE.findall(introduction.text)
+    line = next(iter([*[line for line in lines if line.count(" ") > 1], *lines, *opening]), "").strip()
     return line if len(line) <= COMMAND_LENGTH else line[:COMMAND_LENGTH].rpartition(" ")[0] + " ..."
 
 

@@ -50,15 +50,18 @@ def test_most_questions_lead_to_their_page(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("question", "page"),
-    [("how long is the API down if a master dies", "failover.md"), ("check a Jepsen history", "client-histories.md")],
+    ("question", "page", "name"),
+    [
+        ("how long is the API down if a master dies", "failover.md", "failover"),
+        ("check a Jepsen history", "client-histories.md", "check"),
+    ],
 )
-def test_a_question_needs_no_quotes_even_if_it_starts_with_a_command(question, page):
+def test_a_question_needs_no_quotes_even_if_it_starts_with_a_command(question, page, name):
     text = run(question)
     assert text == run(*question.split())
     _, place, _, command = text.splitlines()[:4]
     assert place.startswith(f"  kubeproof help {page}")
-    assert command.startswith("    command: kubeproof ")
+    assert command.startswith(f"    command: kubeproof {name}")
     assert json.loads(run(question, "--json").splitlines()[0])["text"]["command"] == command.partition(": ")[2]
 
 
