@@ -33,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 
-NODES, WORKLOADS_PER_NODE = 100, 3
+NODES, WORKLOADS = 100, 300
 STARTUP_NODES = 6
 GROWING_NODES = (20, 200, 2000)
 REPLICAS = 100
@@ -47,18 +47,17 @@ ABOUT_STATUSES = (
 )
 
 
-def dump(nodes: int) -> Iterator[Json]:
+def dump() -> Iterator[Json]:
     """A cluster whose processors are about a third requested, with the pods of each workload on different nodes."""
     random = Random(0)
-    yield from b.nodes(nodes, cpu=32)
+    yield from b.nodes(NODES, cpu=32)
     agent = b.workload("agent", 1, "DaemonSet", cpu=1)
-    yield from [agent, *[b.running(agent, f"agent-{node}", f"n{node}") for node in range(nodes)]]
-    for number in range(WORKLOADS_PER_NODE * nodes - 1):
-        name, replicas, first = f"app-{number}", random.choice([1, 2, 3, 3, 5]), random.randrange(nodes - 5)
+    yield from [agent, *[b.running(agent, f"agent-{node}", f"n{node}") for node in range(NODES)]]
+    for number in range(WORKLOADS - 1):
+        name, replicas, first = f"app-{number}", random.choice([1, 2, 3, 3, 5]), random.randrange(NODES - 5)
         rule = random.choice([{}, {}, b.apart(name), b.spread(name, nodeTaintsPolicy="Honor")])
         owner = b.workload(name, replicas, random.choice(["Deployment"] * 4 + ["StatefulSet"]), 1, rule)
-        service = b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 80}])
-        yield from [owner, service, *[b.budget(name, maxUnavailable=1)] * (number % 2)]
+        yield from [owner, b.service(name), *[b.budget(name, maxUnavailable=1)] * (number % 2)]
         yield from [b.running(owner, f"{name}-{index}", f"n{first + index}") for index in range(replicas)]
 
 
@@ -115,12 +114,12 @@ def measure_large_workloads() -> None:
 
 def measure_dump() -> None:
     """Time a drain and the loss of a zone in a large cluster."""
-    measure(f"a dump of {NODES} nodes and {WORKLOADS_PER_NODE * NODES} workloads", [*dump(NODES)], ["drain", "zone_loss"])
+    measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
 
 
 def time_command(nodes: int) -> float:
     """Return the processor time of the command for a drain in the dump of a cluster."""
-    items = [*dump(nodes)]
+    items = b.dump(nodes, 2 * nodes)
     for number, value in enumerate(items):
         value["metadata"] |= {"uid": str(number), "resourceVersion": "1"}
     with tempfile.TemporaryDirectory() as folder:

@@ -84,6 +84,22 @@ def running(owner: Json, name: str, node: str, *, is_ready: bool = True) -> Json
     return pod | {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": str(is_ready)}]}}
 
 
+def dump(node_count: int, workloads: int) -> list[Json]:
+    """A cluster in which each workload has three pods on consecutive nodes, a Service and a budget."""
+    objects = nodes(node_count)
+    for number in range(workloads):
+        name = f"app-{number}"
+        kind, rule = [("Deployment", {}), ("Deployment", apart(name)), ("StatefulSet", {})][number % 3]
+        owner = workload(name, 3, kind, 1, rule)
+        objects += [
+            owner,
+            namespaced("Service", name, selector={"app": name}, ports=[{"port": 80}]),
+            budget(name, maxUnavailable=1),
+        ]
+        objects += [running(owner, f"{name}-{index}", f"n{(3 * number + index) % node_count}") for index in range(3)]
+    return objects
+
+
 def claim_template(storage_class: str) -> Json:
     spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": storage_class, "resources": {"requests": {"storage": "1Gi"}}}
     return {"metadata": {"name": "data"}, "spec": spec}

@@ -40,21 +40,8 @@ INVARIANTS = (
 )
 
 
-def build_dump(nodes: int, workloads: int):
-    """Return a cluster in which each workload has three pods in different zones, a Service and a budget."""
-    objects = b.nodes(nodes)
-    for number in range(workloads):
-        name = f"app-{number}"
-        kind, rule = [("Deployment", {}), ("Deployment", b.apart(name)), ("StatefulSet", {})][number % 3]
-        owner = b.workload(name, 3, kind, 1, rule)
-        service = b.namespaced("Service", name, selector={"app": name}, ports=[{"port": 80}])
-        objects += [owner, service, b.budget(name, maxUnavailable=1)]
-        objects += [b.running(owner, f"{name}-{index}", f"n{(3 * number + index) % nodes}") for index in range(3)]
-    return objects
-
-
 def count_calls(file, size: int) -> Counter:
-    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": build_dump(3 * size, size)}))
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": b.dump(3 * size, size)}))
     with Profile(builtins=False) as profile:
         (outcome,) = explore(Problem(read_inputs([str(file)], Limits()).objects), ["drain"]).outcomes
     assert {verdict.value for verdict in outcome.properties.values()} == {"holds"}
