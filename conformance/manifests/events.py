@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.failures import MANIFESTS, explain_unknown_failure, find_id, name_failure
+from kubeproof.conformance.run.failures import MANIFESTS, SWEEP, explain_unknown_failure, find_failure, find_id, name_failure
 from kubeproof.conformance.run.verdict import InvalidInput
 
 EVENTS = {
@@ -81,6 +81,8 @@ def parse_event(text: str) -> tuple[Stage, ...]:
     if parts[0] == ["install"]:
         del parts[0]
     for names in parts:
+        if "install" in names:
+            raise InvalidInput("--event", None, _explain_misplaced_install(names))
         versions = []
         for name in names:
             _require_known(name)
@@ -131,8 +133,15 @@ def applies_change(event: str) -> bool:
     return "rollout" in names or any({*stage.events} == {"failover"} for stage in parse_event(event))
 
 
+def _explain_misplaced_install(names: Sequence[str]) -> str:
+    """Offer a sweep, which can create any workload. A search creates only those whose pods cannot share a node."""
+    message = "expected install alone or first, as in install,drain"
+    if faults := [kind.name for kind in map(find_failure, names) if kind and SWEEP in kind.ids]:
+        sweep = f"kubeproof explore sweep FILE --workload creation --faults {faults[0]}"
+        return f"{message}; to try {faults[0]} while a workload is created, run `{sweep}`"
+    return message
+
+
 def _require_known(name: str) -> None:
-    if name == "install":
-        raise InvalidInput("--event", None, "expected install alone or first, as in install,drain")
     if name not in EVENTS:
         raise InvalidInput("--event", None, explain_unknown_failure(MANIFESTS, name, [*EVENTS]))

@@ -13,6 +13,13 @@ from kubeproof.conformance.run.failures import PLANNED_EVENTS, find_failure
 from tests.commands import ROOT, run
 
 PLANE = "zones: {a: {control-plane: 3, workers: 2}}\nfailures: [machine_loss]\nrequire: {api-writes: 5m}\n"
+ONE_POD = """apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  selector: {matchLabels: {app: web}}
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: "web:1"}]}}
+"""
 SMALL = "--set fault=crash --no-suggestions --jobs 1"
 UNKEPT = """--always 'few=objects("volumeattachments").size() < 2'"""
 
@@ -21,6 +28,7 @@ UNKEPT = """--always 'few=objects("volumeattachments").size() < 2'"""
 def say(tmp_path_factory):
     folder = tmp_path_factory.mktemp("wrong")
     (folder / "plane.yaml").write_text(PLANE)
+    (folder / "one.yaml").write_text(ONE_POD)
     for path in ("conformance/cli/examples/chart.yaml", "docs/examples/audit.log.gz", "docs/examples/designs/expiry.py"):
         shutil.copy(ROOT / path, folder)
 
@@ -52,6 +60,11 @@ def say(tmp_path_factory):
         ("check audit.log.gz --require drain_ends", "manifests FILE --require drain_ends", "chart.yaml --event drain"),
         ("explore sweep --forbid drain_ends", "manifests FILE --require drain_ends", "chart.yaml --event drain"),
         ("explore sweep --faults drain", "manifests FILE --event drain", "chart.yaml"),
+        (
+            "manifests one.yaml --event install+crash",
+            "explore sweep FILE --workload creation --faults crash",
+            "one.yaml --set moments=binding --jobs 1",
+        ),
     ],
 )
 def test_the_offered_command_gives_a_verdict(say, wrong, offer, values):
@@ -66,6 +79,7 @@ def test_the_offered_command_gives_a_verdict(say, wrong, offer, values):
     ("wrong", "hint"),
     [
         ("manifests chart.yaml --search", "--search is an option of `kubeproof failover`"),
+        ("manifests chart.yaml --event pause+install", "--workload creation --faults pause`"),
         ("prove raft-elections", "try `kubeproof explore raft-elections`"),
         ("explore raft", "try `kubeproof prove raft`"),
         ("check expiry.py", "`kubeproof check LOG --spec expiry.py`"),
