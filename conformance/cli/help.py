@@ -142,7 +142,7 @@ def _is_command_line(command: click.Command, words: Sequence[str]) -> bool:
         return True
     if not isinstance(command, click.Group):
         has_name = len(words) == 1 and any(entry.kind in ARGUMENT_KINDS for entry in find_entries(words[0]))
-        return has_name or all(re.search("[-./=]", word) for word in words) or words[0].startswith("-")
+        return has_name or all(re.search("[-./=]", word) for word in words) or any(word.startswith("-") for word in words)
     return words[0] in command.commands and _is_command_line(command.commands[words[0]], words[1:])
 
 

@@ -173,11 +173,14 @@ def _describe(query: Query, document: Document) -> Place:
 
 
 def _find_command(document: Document, excerpt: str) -> str:
-    """Return the command line of the excerpt, or the first of its section that has arguments, or the first of its page."""
+    """Return the excerpt's command, or the section's first example, or the first command of its page's first paragraph.
+
+    A command in another sentence of the section is mostly a pointer to a different topic.
+    """
+    examples = [match[1] for match in COMMAND_LINE.finditer(document.section.text) if not match[0].startswith("`")]
     introduction = pages.split_sections(pages.read_page(document.page))[0]
-    lines = [line.strip() for line in COMMAND_LINE.findall(f"{excerpt}\n{document.section.text}")]
-    opening = COMMAND_LINE.findall(introduction.text)
-    line = next(iter([*[line for line in lines if line.count(" ") > 1], *lines, *opening]), "").strip()
+    opening = COMMAND_LINE.findall(introduction.text.strip().partition("\n")[0])
+    line = next(iter([*COMMAND_LINE.findall(excerpt), *examples, *opening]), "").strip()
     return line if len(line) <= COMMAND_LENGTH else line[:COMMAND_LENGTH].rpartition(" ")[0] + " ..."
 
 

@@ -15,7 +15,8 @@ MANUAL = {
     "README.md": "# Contents\n\n- [Guide](guide.md): for gardeners.\n- [Water flowers](guide.md#outages)\n",
     "guide.md": "# Guide\n\nWelcome to `kubeproof check`.\n\n"
     "## Outages\n\nThe control plane crashes.\n\n```sh\n$ kubeproof failover a.yaml\n```\n",
-    "other.md": "# Other\n\nA node has pods.\n\n## Charts\n\nRender them.\n",
+    "other.md": "# Other\n\nA node has pods.\n\nSee also `kubeproof prove`.\n\n"
+    "## Charts\n\nRender them. For locks, there is `kubeproof conform elector`.\n",
 }
 
 
@@ -65,7 +66,9 @@ def test_a_question_needs_no_quotes_even_if_it_starts_with_a_command(question, p
     assert json.loads(run(question, "--json").splitlines()[0])["text"]["command"] == command.partition(": ")[2]
 
 
-@pytest.mark.parametrize("words", ["conform store", "explore raft-crash", "failover --search", "check audit.log"])
+@pytest.mark.parametrize(
+    "words", ["conform store", "explore raft-crash", "failover --search", "check audit.log", "manifests shop --event drain"]
+)
 def test_a_command_line_still_gets_the_help_of_its_command(words):
     assert run(*words.split()).startswith("Usage: ")
 
