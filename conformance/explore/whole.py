@@ -91,21 +91,26 @@ class WholeExploration:
 
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
+        with exempt_if_large():
+            for _ in self.run_in_batches():
+                pass
+
+    def run_in_batches(self) -> Iterator[int]:
+        """Do what `run` does, but pause after each batch of states, and yield how many have been found."""
         (first,) = self.model.system.initial()
         assert isinstance(self._found, Expansion), "a search runs once"
         self._numbers[first] = self._found.add(first, 0)
-        with exempt_if_large():
-            try:
-                self._visit_states()
-            except LimitReached as limit:
-                if not self.broken:
-                    raise
-                self.stopped_by = limit
-            if self.broken:
-                raise next(iter(self.broken.values()))
-            for wanted in self.model.recoverable:
-                self._limits.check()
-                self._check_recoverable(wanted)
+        try:
+            yield from self._visit_states()
+        except LimitReached as limit:
+            if not self.broken:
+                raise
+            self.stopped_by = limit
+        if self.broken:
+            raise next(iter(self.broken.values()))
+        for wanted in self.model.recoverable:
+            self._limits.check()
+            self._check_recoverable(wanted)
 
     def list_applied_limits(self) -> list[str]:
         """Return the limits of the model that apply in a state which was found."""
@@ -142,7 +147,7 @@ class WholeExploration:
         """Return 0, since whole states are compared."""
         return 0.0
 
-    def _visit_states(self) -> None:
+    def _visit_states(self) -> Iterator[int]:
         while not self.is_complete:
             self._check_level()
             # It goes on after a violation only if independent invariants alone are violated, and some of them are still open.
@@ -150,7 +155,7 @@ class WholeExploration:
                 return
             if self._progress is not None:
                 self._progress(self)
-            self._expand_level()
+            yield from self._expand_level()
 
     def _check_level(self) -> None:
         """Count the states that the last level has found, and check them."""
@@ -179,8 +184,8 @@ class WholeExploration:
         for number, index in sorted(violations):
             self.broken[model.always[index].id] = Broken(model.always[index], statistics.depth, number)
 
-    def _expand_level(self) -> None:
-        """Expand the states that the last level has found."""
+    def _expand_level(self) -> Iterator[int]:
+        """Expand the states that the last level has found. After each batch, yield the number of all states."""
         sources = range(self._expanded, len(self._found.states))
         self._limits.check()
         for expanded in self._expand(sources):
@@ -188,6 +193,7 @@ class WholeExploration:
             self._update_statistics()
             if expanded < sources.stop:
                 self._limits.check()
+            yield self.statistics.distinct
 
     def _expand(self, sources: range) -> Iterator[int]:
         """Expand the states with these numbers. After each batch, yield the number of the first state that is left."""

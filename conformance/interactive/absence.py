@@ -12,19 +12,18 @@ broken. If one of them reaches the goal, nothing is shown.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import cast
 
 from msgspec import structs
 
-from kubeproof.conformance.explore.expansion import Expansion
-from kubeproof.conformance.explore.liveness import NotReached
+from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.system import Model, System
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.failover.search.budgets import group_faults, select_faults
 from kubeproof.conformance.interactive.search import Proof
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, UnboundedModel
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
@@ -49,8 +48,12 @@ def prove_absence(unbounded: UnboundedModel, path: Sequence[Move], first: State,
     recoverable = tuple([wanted for wanted in page.recoverable if wanted.id == goal])
     seen = 0
     for model in _build_models(unbounded, path, first, sharing):
-        search = _SlicedExploration(replace(model, always=always, recoverable=recoverable, observable=(), independent=()))
-        if not (yield from search.check(seen)):
+        for_goal = replace(model, always=always, recoverable=recoverable, observable=(), independent=())
+        search = WholeExploration(for_goal, Limits(), skips_covered=True)
+        try:
+            for count in search.run_in_batches():
+                yield seen + count
+        except Broken, LimitReached:  # Even without limits, a search stops before it fills the memory of its container.
             return None
         seen += len(search.found.states)
     return seen
@@ -60,7 +63,8 @@ def _build_models(unbounded: UnboundedModel, path: Sequence[Move], first: State,
     """Yield models that start in a state, and that together have all runs within its budgets."""
     page = unbounded.cluster
     assert page is not None
-    left = first.left
+    # The page accepts scalings for a workload that has no size, but its model does not.
+    left = first.left if page.bounded.settings.workload.size_field else first.left._replace(scalings=0)
     ahead = structs.replace(unbounded.scenario, size=unbounded.scenario.size | left._asdict())
     groups = group_faults(ahead) if left.faults else [faults.NONE]
     for group in groups[-1:] if left.faults > 1 else groups:  # The last group has the runs with faults of several groups.
@@ -92,28 +96,3 @@ def _include_path(ahead: Scenario, kinds: Sequence[str], path: Sequence[Move]) -
     # Without any kind, the model would not use the shortcuts for lost nodes.
     without_faults = faults.NODE if size[OUTAGES] else faults.NONE
     return select_faults(whole_run, ",".join([*kinds, *{str(move.fault) for move in earlier}]) or without_faults)
-
-
-class _SlicedExploration(WholeExploration):
-    """An exploration that pauses after each batch of states, so that the page can show its progress and cancel it."""
-
-    def __init__(self, model: Model) -> None:
-        super().__init__(model, Limits(), skips_covered=True)
-
-    def check(self, earlier: int) -> Generator[int, None, bool]:
-        """Yield the number of states so far, with those of `earlier` searches. Return whether all properties hold."""
-        (first,) = self.model.system.initial()
-        self._numbers[first] = cast(Expansion, self._found).add(first, 0)
-        while not self.is_complete:
-            self._check_level()
-            if self.broken:
-                return False
-            for expanded in self._expand(self.unexpanded):
-                self._expanded = expanded
-                yield earlier + len(self._found.states)
-        try:
-            for wanted in self.model.recoverable:
-                self._check_recoverable(wanted)
-        except NotReached:
-            return False
-        return True

@@ -12,6 +12,7 @@ from kubeproof.conformance.interactive import search
 from kubeproof.conformance.interactive.absence import _build_models
 from kubeproof.conformance.interactive.screen import Progress
 from kubeproof.conformance.interactive.stepper import Stepper
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
@@ -109,6 +110,19 @@ def test_the_kinds_of_fault_are_searched_apart_only_if_a_run_has_one_fault(count
 def test_a_planted_bug_is_not_excluded():
     assert prove(open_start("workload=replicaset", "fault=pause"), "bound_once")
     assert prove(open_start("workload=replicaset", "fault=pause", bugs=["bound_pods_bound_again"]), "bound_once") is None
+
+
+def test_scalings_are_ignored_for_a_workload_that_has_no_size():
+    assert prove(open_start("workload=cronjob"), "two_leaders", faults=0, delays=0, scalings=1)
+
+
+def test_nothing_is_excluded_if_the_memory_runs_out(monkeypatch):
+    def run_out(_limits):
+        raise LimitReached("the memory of the container is nearly full")
+
+    start = open_start("workload=replicaset")
+    monkeypatch.setattr(Limits, "check", run_out)
+    assert prove(start, "bound_once") is None
 
 
 def test_nothing_is_excluded_after_a_step_that_no_search_takes():
