@@ -55,12 +55,7 @@ def check_counterexample(path: str, header: Header, limits: Limits, model: str |
         found = [replayed.reproduced, *(replayed.also_reproduced or ())]
         account.findings += [Finding(each.property, each.message) for each in found]
         details.citation = Citation.STEPS
-        details.violations = [
-            structs.replace(each, evidence=each.evidence or replayed.evidence or [], advice=each.advice or ADVICE)
-            for each in found
-        ]
-        if replayed.sentences:  # A path by hand may go on after its last violation, and those steps explain none.
-            details.sentences = replayed.sentences[: max(len(each.evidence) for each in details.violations)]
+        details.violations = [structs.replace(each, advice=each.advice or ADVICE) for each in found]
     elif result.verdict is Verdict.HOLDS:  # It was saved by hand, and none of its states has a violation or a hazard.
         account.checked.append(REPLAY)
     return decide(account).make_result(path, "check", details, seconds=result.seconds)

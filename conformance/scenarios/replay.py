@@ -176,7 +176,7 @@ def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayD
     if findings:
         first, *others = (
             PropertyViolation(
-                each.property, each.message, evidence[: each.step] if maker.is_by_hand else [], advice=each.advice or UNSET
+                each.property, each.message, evidence[: each.step] if maker.is_by_hand else evidence, advice=each.advice or UNSET
             )
             for each in findings
         )

@@ -64,7 +64,9 @@ def _cite_responses(violation: PropertyViolation, details: CheckDetails) -> Layo
 
 
 def _list_model_steps(violation: PropertyViolation, details: CheckDetails) -> Layout:
-    return _cite(violation, ())._replace(steps=tuple(details.sentences or [item.what for item in violation.evidence]))
+    """A path by hand may go on after a violation, whose evidence has only the steps that have led to it."""
+    sentences = details.sentences or [item.what for item in violation.evidence]
+    return _cite(violation, ())._replace(steps=tuple(sentences[: len(violation.evidence)]))
 
 
 def _lay_out_manifests(violation: ManifestViolation) -> Layout:

@@ -1,6 +1,7 @@
 """A saved path says what the page has said: the same hazards at the same steps, in the user's names."""
 
 import json
+import re
 
 import pytest
 
@@ -12,6 +13,7 @@ from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.scenarios.by_hand import PREVENTS_OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS
 from tests.commands import ROOT, run
+from tests.conformance.failover.clusters import write
 
 BILLING = ROOT / "conformance/cli/examples/billing.yaml"
 
@@ -55,8 +57,10 @@ def test_each_hazard_is_reported_at_the_step_at_which_the_page_tags_it(tmp_path,
     for command, heading in (("replay", "REPRODUCED"), ("check", "HAZARD")):
         text = run([command, "path.ndjson"], tmp_path).stdout
         assert text.count(f"{heading} ") == len(tags), text
-    assert f" {tags['more_pods']}. " in text
-    assert f" {tags['more_pods'] + 1}. " not in text, "the steps after a hazard are not its cause"
+    for hazard, steps in tags.items():
+        block = text.partition(f"[{hazard}]")[2].partition("HAZARD ")[0]
+        numbers = re.findall(r" (\d+)\. ", block) or ["1"]  # A single step has no number.
+        assert numbers[-1] == str(steps), "the steps after a hazard are not its cause"
 
 
 def test_verify_checks_a_saved_path(tmp_path):
@@ -104,3 +108,10 @@ def test_the_caption_of_a_restore_says_that_the_outage_is_over():
 @pytest.mark.parametrize("prevention", [PREVENTS_OUTAGE, *PREVENTIONS.values()], ids=["by hand", *PREVENTIONS])
 def test_a_prevention_can_follow_the_words_prevented_by(prevention):
     assert prevention.split()[0] not in ("with", "without", "if", "in", "by", "before", "after")
+
+
+def test_the_loss_of_several_machines_takes_a_fault_for_each(tmp_path):
+    file = write(tmp_path, etcd={"external": {"a": 5}})
+    _, start = open_site(file, "fault=machine_loss", "faults=3", "delays=0", "replicas=1")
+    assert start.find("outage", budgets={"faults": 2}).position is None
+    assert "etcd-1, etcd-2 and etcd-3 are lost" in str(start.find("outage").position)

@@ -12,6 +12,7 @@ pod of a StatefulSet runs once (k8s.io/docs/tasks/run-application/force-delete-s
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
@@ -93,12 +94,14 @@ class UnboundedCluster:
         self._full = full
         self.names = names
         plane = names.masters, names.etcd, bounded.plane
-        self._with_own_faults = Cluster(full.steps, faults.Faults(full.steps, bounded.kinds, *plane), PLENTY)
-        self._without_faults = Cluster(full.steps, faults.Faults(full.steps, (), *plane), PLENTY)
+        # The loss of several machines costs a fault for each.
+        self._plenty = PLENTY._replace(faults=max([PLENTY.faults, *(loss.faults for loss in bounded.plane.losses)]))
+        self._with_own_faults = Cluster(full.steps, faults.Faults(full.steps, bounded.kinds, *plane), self._plenty)
+        self._without_faults = Cluster(full.steps, faults.Faults(full.steps, (), *plane), self._plenty)
 
     def list_moves(self, state: State) -> list[Move]:
         """Return all moves of a state."""
-        unlimited = replace(state, left=PLENTY)
+        unlimited = replace(state, left=self._plenty)
         moves = [*self._full.list_moves(unlimited), *self._generate_forced_deletions(unlimited)]
         # Saved paths name a move by its position, and some were saved without these.
         last = self._full.steps.list_backlog_moves(unlimited)
@@ -120,7 +123,7 @@ class UnboundedCluster:
     def generate_within_bounds(self, state: State) -> Iterator[tuple[Move, State]]:
         """Yield the moves that the budgets and the kinds of fault allow, each with the state that `list_moves` gives it."""
         cluster = self._with_own_faults if state.left.faults else self._without_faults
-        left = PLENTY if state.left.delays else PLENTY._replace(delays=0)
+        left = self._plenty if state.left.delays else self._plenty._replace(delays=0)
         moves = cluster.list_moves(replace(state, left=left))
         for move in add_maintenance(self.names, state, moves) if state.past.roster else moves:
             if move.beyond is None and not self.list_exceeded(state, move):
@@ -128,7 +131,8 @@ class UnboundedCluster:
 
     def list_exceeded(self, state: State, move: Move) -> list[str]:
         """Return the budgets and settings that keep a search from taking a move."""
-        exceeded = [budget for budget in self._list_costs(state, move) if not getattr(state.left, budget)]
+        costs = Counter(self._list_costs(state, move))
+        exceeded = [budget for budget, cost in costs.items() if cost > getattr(state.left, budget)]
         is_other_kind = move.fault is not None and move.name != DISCONNECT and move.fault not in self.bounded.kinds
         if is_other_kind or (move.begun is not None and not self._may_matter(state, move.begun.holder)):
             exceeded.append(KINDS)
