@@ -30,7 +30,7 @@ OMITTED = {
 
 
 def test_each_controller_of_the_reference_runs_in_the_model_or_has_a_reason_not_to():
-    model = syncs.Syncs(Bugs(()), Fidelity(), has_scalings=False, is_revised=True)
+    model = syncs.Syncs(Bugs(()), Fidelity(), is_revised=True)
     others = syncs.NODE_MONITOR, syncs.EVICTION, controllers.CLAIM_PROTECTION, controllers.POD_COLLECTOR
     running = {model.make_controller(kind).name for kind in (*controllers.OWNERS, *controllers.COLLECTORS, *others)}
     assert {controller.name for controller in all_controllers()} - running == {*OMITTED}

@@ -217,7 +217,7 @@ class Steps:
         # As after a scaling, a ReplicaSet without replicas still matters to the strategy Recreate, which waits for its status.
         has_scalings = SCALINGS in settings.allowed or settings.workload.recreates
         fidelity = settings.fidelity
-        self.syncs = share(Syncs, bugs, fidelity, has_scalings=has_scalings, is_revised=settings.workload.given.is_revised)
+        self.syncs = share(Syncs, bugs, fidelity, is_revised=settings.workload.given.is_revised)
         rejected_max = REJECTED_MAX if fidelity.keeps_ended_pods else 0
         self.has_classes = larger_sizes.CLASSES in settings.reductions
         self._keeps_placements = fidelity.is_observed and settings.replicas < urgency.SHARING_REPLICAS_MIN

@@ -148,12 +148,11 @@ class _Ended(NamedTuple):
 class Syncs:
     """Runs the components on the objects of states."""
 
-    def __init__(self, bugs: Bugs, fidelity: Fidelity, *, has_scalings: bool, is_revised: bool) -> None:
+    def __init__(self, bugs: Bugs, fidelity: Fidelity, *, is_revised: bool) -> None:
         self._fidelity = fidelity
         self._is_revised = is_revised
         self._node_tasks = partial(_generate_node_tasks, evicts_after_return=not is_revised)
         self._workload_tasks = partial(_generate_workload_tasks, collects_pods=fidelity.collects_pods)
-        self._has_scalings = has_scalings
         self._api = Api(bugs.apply_to(ServerBugs()), fidelity, bugs.release)
         self.release = bugs.release
         self.fixes = bugs.fixes
@@ -182,7 +181,7 @@ class Syncs:
 
     def copy_empty(self) -> Syncs:
         """Return the same components with nothing memoized."""
-        return Syncs(self._bugs, self._fidelity, has_scalings=self._has_scalings, is_revised=self._is_revised)
+        return Syncs(self._bugs, self._fidelity, is_revised=self._is_revised)
 
     def list_fresh(self, items: Items, equal: EqualPods = ()) -> tuple[Sync, ...]:
         """Return all syncs with a cache that is up to date. Of `equal` pods, a controller deletes only the first ones."""
