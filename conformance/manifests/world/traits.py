@@ -210,11 +210,11 @@ class Traits:
 
     @property
     def can_abridge(self) -> bool:
-        """Whether only scores and the rivals' costs count the empty nodes, and each step uses at most one of them."""
-        if self.reads_nodes or "DaemonSet" in self._kinds or "failover" in self._events or self.preempts:
-            return False
-        constraints = [constraint for pod in self._pods for constraint in constraints_of(pod, "DoNotSchedule")]
-        return not any(constraint.key == HOSTNAME and constraint.min_domains > 1 for constraint in constraints)
+        """Whether only scores and the rivals' costs count the empty nodes, and each step uses at most one of them.
+
+        `minDomains` counts nodes too, but too few domains have the same effect as an empty one, such as a stand-in.
+        """
+        return not (self.reads_nodes or "DaemonSet" in self._kinds or "failover" in self._events or self.preempts)
 
     @property
     def keeps_pods_apart(self) -> bool:

@@ -10,6 +10,7 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.manifests.cluster.api import try_eviction
 from kubeproof.conformance.manifests.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
@@ -20,9 +21,10 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.manifests.search.deciding import decide_invariants
 from kubeproof.conformance.manifests.search.examination import examine
-from kubeproof.conformance.manifests.state import NOWHERE, PENDING, change_phase
+from kubeproof.conformance.manifests.state import NOWHERE, PENDING, BudgetStatus, change_phase
 from kubeproof.conformance.manifests.steps.placing import compute_outlook
 from kubeproof.conformance.manifests.steps.starting import build_initial_state
+from kubeproof.conformance.manifests.world.topology import Topology
 from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
@@ -73,12 +75,47 @@ def build_random_dump(random: Random) -> Problem:
     return Problem(tuple(objects))
 
 
+def examine_first(problem: Problem, event: str, reductions):
+    cluster = Cluster(problem)
+    return replace(examine(Scope(cluster, cluster.inventory.workloads[:1], event), 1_000_000, Limits(), reductions), seconds=0)
+
+
 @pytest.mark.parametrize("seed", sample(range(28), range(7)))
 def test_omitting_empty_nodes_changes_no_examination(seed: int) -> None:
-    cluster = Cluster(build_random_dump(Random(seed)))
-    scope = Scope(cluster, cluster.inventory.workloads[:1], EVENTS[seed % len(EVENTS)])
-    abridged, whole = [replace(examine(scope, 1_000_000, Limits(), reductions), seconds=0) for reductions in (ALL, WHOLE)]
-    assert abridged == whole
+    problem, event = build_random_dump(Random(seed)), EVENTS[seed % len(EVENTS)]
+    assert examine_first(problem, event, ALL) == examine_first(problem, event, WHOLE)
+
+
+@pytest.mark.parametrize("domains", [15, 31])
+@pytest.mark.parametrize("event", ["rollout", "drain"])
+def test_a_spread_may_require_more_hosts_than_are_kept(event: str, domains: int) -> None:
+    owner = b.workload("web", 2, pod=b.spread("web", b.HOST, minDomains=domains))
+    problem = Problem((*b.nodes(30, 1), owner, *[b.running(owner, f"web-{node}", f"n{node}") for node in (7, 29)]))
+    assert examine_first(problem, event, ALL) == examine_first(problem, event, WHOLE)
+
+
+def test_the_loss_of_a_zone_takes_its_omitted_nodes(monkeypatch) -> None:
+    """The control plane loses its majority only if they count. A planted bug that forgets them lets the workload pass."""
+    nodes = b.nodes(21, 1)
+    for number, node in enumerate(nodes):
+        node["metadata"]["labels"] |= {"node-role.kubernetes.io/control-plane": "", b.ZONE: f"z{number // 14}"}
+    owner = b.workload("web", 1)
+    problem = Problem((*nodes, owner, b.running(owner, "web-0", "n0")))
+    whole = examine_first(problem, "zone_loss", WHOLE)
+    assert "the control plane has stopped" in whole.counterexamples[0].violation.message
+    assert examine_first(problem, "zone_loss", ALL) == whole
+    monkeypatch.setattr(Topology, "collect_names", lambda topology, nodes: {topology.names[node] for node in nodes})
+    assert examine_first(problem, "zone_loss", ALL).counterexamples == ()
+
+
+@pytest.mark.parametrize(("rivals", "crowded"), [(28, False), (29, True)])
+def test_rivals_have_to_fill_the_omitted_nodes_too(rivals: int, crowded: bool) -> None:
+    """Each rival fills a node, and the drain leaves 29 of them."""
+    owner = b.workload("web", 1, cpu=1)
+    problem = Problem((*b.nodes(30, 1, 32), owner, b.running(owner, "web-0", "n0"), b.workload("other", rivals, cpu=32)))
+    found = examine_first(problem, "drain", ALL)
+    assert found == examine_first(problem, "drain", WHOLE)
+    assert bool(found.crowded) == crowded
 
 
 @pytest.mark.parametrize("seed", sample(range(12), range(3)))
@@ -157,3 +194,12 @@ def test_the_index_selects_what_a_scan_does() -> None:
         selector, wanted = Selector(tuple(terms)), random.choice(["m", "o", None])
         scanned = [item for item, namespace, labels in entries if wanted in (None, namespace) and selector.matches(labels)]
         assert index.select(selector, wanted) == [*dict.fromkeys(scanned)]
+
+
+def test_a_shared_response_to_an_eviction_names_the_budget_that_selects_the_pod() -> None:
+    release = Problem(()).release
+    budgets = [(b.budget(name, minAvailable=1), BudgetStatus(0, 1, 1, 1)) for name in ("web", "db")]
+    for name in ("web", "db"):
+        rejection, _ = try_eviction(b.running(b.workload(name, 1), "pod", "n0"), budgets, release)
+        assert rejection.startswith(f"The disruption budget {name} needs 1 healthy pod")
+    assert try_eviction(b.running(b.workload("other", 1), "pod", "n0"), budgets, release)[0] == ""
