@@ -12,7 +12,8 @@ from collections.abc import Callable
 from typing import NoReturn
 
 from kubeproof.conformance.run.interruption import interrupt_on_signals
-from kubeproof.conformance.run.verdict import EXIT_CODES, InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
 
 
 def run_and_exit(main: Callable[[], int | None]) -> NoReturn:

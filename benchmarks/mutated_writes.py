@@ -34,7 +34,7 @@ import msgspec
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.explain import engine
 from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
 from kubeproof.conformance.systems.kubernetes.explain.budget import Budget

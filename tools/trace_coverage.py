@@ -15,7 +15,8 @@ from kubeproof.conformance.check.coverage.checking import check_edit, check_reco
 from kubeproof.conformance.check.coverage.claims import load_claims, measure_coverage
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
 
 

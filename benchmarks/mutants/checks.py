@@ -10,7 +10,8 @@ from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_WITNESSED
 from kubeproof.conformance.scenarios.scenario import Scenario
 

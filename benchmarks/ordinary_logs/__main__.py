@@ -20,7 +20,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 WRONG_FOR_EACH_UNEDITED = 5

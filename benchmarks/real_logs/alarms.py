@@ -16,7 +16,8 @@ from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.validation.several import ALL
 
 

@@ -13,7 +13,8 @@ from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.translation.checking import NO_LEASES
 
 FORMATS = {"raft": "etcd-raft", "election": "kubernetes"}

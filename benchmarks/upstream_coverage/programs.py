@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.conform.real.control_plane import ETCD
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 

@@ -33,6 +33,7 @@ from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.event_lines import extract_events
 from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import (
@@ -73,10 +74,10 @@ from kubeproof.conformance.run.ndjson import (
     read_chunks,
 )
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.skipped_lines import SkippedLines, get_skipped_lines
 from kubeproof.conformance.run.unread import UnreadKeys
-from kubeproof.conformance.run.verdict import InvalidInput, Result, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 

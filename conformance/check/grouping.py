@@ -20,9 +20,9 @@ from kubeproof.conformance.check.check import find_history_format, recognise_mer
 from kubeproof.conformance.run.format import Link, Recording, Relate, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.skipped_lines import SkippedLines
 from kubeproof.conformance.run.unread import UnreadKeys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS
 
 ARCHIVE = re.compile(r"\.(zip|tgz|tar(\.\w+)?)$")

@@ -30,8 +30,8 @@ from kubeproof.conformance.run.ndjson import (
     read_ahead,
     read_chunks,
 )
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.signatures import Signature
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.validation.conditional import check_as_released
 from kubeproof.conformance.validation.events import Event, Header, Log
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf

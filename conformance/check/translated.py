@@ -14,7 +14,7 @@ from kubeproof.conformance.run.folders import find_root
 from kubeproof.conformance.run.format import AnyFormat, CheckedTrace, FolderFormat, LogOptions, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.several import ALL, sum_up

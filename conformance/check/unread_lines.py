@@ -16,8 +16,8 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Citation, Evidence, PropertyViolation
 from kubeproof.conformance.run.format import CheckedTrace, Rejected, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.skipped_lines import SkippedLines, UnreadLine
-from kubeproof.conformance.run.verdict import InvalidInput
 
 LISTED_MAX = 20
 

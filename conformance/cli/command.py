@@ -19,7 +19,7 @@ from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.wrong_files import Misfit

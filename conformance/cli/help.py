@@ -22,7 +22,7 @@ from kubeproof.conformance.cli.search import Place, search
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.cli.words import MEANING, find_words, list_words
 from kubeproof.conformance.run.names import join_names, require_known, suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 COMMANDS = {
     (manual.SCENARIOS, "scenario"): "explore",

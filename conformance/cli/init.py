@@ -29,7 +29,7 @@ from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 if TYPE_CHECKING:

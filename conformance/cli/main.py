@@ -31,8 +31,8 @@ from kubeproof.conformance.run.collector import postpone_collector
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.machine import explain_exception, reject_long_names
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.terminal import escape_standard_streams
-from kubeproof.conformance.run.verdict import InvalidInput
 
 INCOMPLETE = 2
 INVALID_USE = 3

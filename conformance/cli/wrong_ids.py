@@ -15,7 +15,7 @@ from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_property_ids, list_unchecked
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 SEARCH = "failover --search"
 COMMAND_LINES = {

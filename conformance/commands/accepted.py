@@ -21,6 +21,8 @@ from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
 from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, accept_keys, read_property
 from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.details.base import Details
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.features import AcceptedDifferences, Feature, Support
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap, GapKind
@@ -29,7 +31,8 @@ from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.output_kinds import ACCEPTED
 from kubeproof.conformance.run.properties import list_checked, restore_account
 from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict, shortened
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 
 MESSAGE_MAX = 200
 ABSENT = "absent"

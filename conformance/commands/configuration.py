@@ -20,7 +20,7 @@ from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.former_mix import migrate_configuration
 from kubeproof.conformance.run.outputs import has_only_by_products, is_by_product, list_below
 from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.commands.verify.project import Project

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

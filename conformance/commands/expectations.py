@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.configuration import FILE, OWN_FILE, locate_error, read_project, read_source
 from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.accepted import Acceptance

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import reject_long_names
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 

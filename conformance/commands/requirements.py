@@ -10,12 +10,14 @@ from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked, list_property_ids, require_properties
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 

@@ -8,8 +8,9 @@ from functools import partial
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import add_demands
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 
 def share_demands(jobs: Sequence[Job], demands: Iterable[Demand]) -> list[Job]:

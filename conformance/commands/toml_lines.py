@@ -13,7 +13,7 @@ from typing import Any
 
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.invisible import REPLACE_IT
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 CLOSINGS = [text + brackets for text in ("", '"""', "'''") for brackets in ("", "]", "}", "]}", "}]", "]}]")]
 """Each completes a file that was cut inside a text or a list of several lines."""

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, BINDER, NODE_RANGES, TAINT_EVICTION, read_flags
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane import names
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.release import Older

@@ -39,7 +39,7 @@ from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, Repl
 from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS
 from kubeproof.impl.release import FEATURES_SINCE, Older
 

@@ -11,7 +11,7 @@ from shlex import quote
 
 from kubeproof.conformance.envtest.kube_apiserver import RELEASE
 from kubeproof.conformance.run.cache import locate_cache_folder
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 HEAD = "#!/bin/sh\n# Written by kubeproof envtest\n"

@@ -86,14 +86,15 @@ from kubeproof.conformance.run.details.failover import (
     Outage,
     OutageTimes,
 )
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.english import format_count, shortened
 from kubeproof.conformance.run.failures import OUTAGES, name_failure
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.presence import demand_invariant
 
 KIND = "failover"

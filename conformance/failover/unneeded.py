@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.failover.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.details.failover import Concern, FailoverDetails
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 FIX = "remove it, since it would hide an outage if that came back"
 

@@ -31,7 +31,7 @@ from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path, omit_unproven
 from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath

@@ -16,7 +16,7 @@ import msgspec
 from kubeproof.conformance.commands.execution import Execution, connect_to_ray
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 Path = str | os.PathLike[str]
 Names = str | Iterable[str]

@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Explored, Outages, Outcomes, Timed, run_as_one, run_jobs
 from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 @overload

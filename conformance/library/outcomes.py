@@ -17,12 +17,14 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.report.together import format_plain_text
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.exploration import WorkloadSearch
 from kubeproof.conformance.run.details.failover import Excess, OutageTimes
 from kubeproof.conformance.run.details.story import ObjectStory
 from kubeproof.conformance.run.details.timing import FailoverTimes
 from kubeproof.conformance.run.properties import require_properties
-from kubeproof.conformance.run.verdict import SEVERITY, Details, Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import SEVERITY, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}

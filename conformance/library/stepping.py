@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.library.arguments import Path, Setting, locate_function
 from kubeproof.conformance.run.releases import GivenRelease, spell_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model

@@ -24,7 +24,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.manifests.events import generalize_event, resolve_aliases
 from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value

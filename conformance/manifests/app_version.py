@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.run.names import join_nearest
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import ROLLING
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin

@@ -40,7 +40,7 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.machine import MachineFault
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete, Unavailable, Unevaluated

@@ -23,7 +23,7 @@ from kubeproof.conformance.manifests.unreached import explain_unreached, find_ch
 from kubeproof.conformance.run.details.manifests import Fate
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout

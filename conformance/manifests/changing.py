@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.problem import Change, Missing
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk

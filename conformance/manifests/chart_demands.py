@@ -16,8 +16,8 @@ from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.charts import has_remote_dependencies

@@ -89,7 +89,8 @@ from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments

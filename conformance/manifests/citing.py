@@ -22,7 +22,7 @@ from msgspec import UNSET
 from kubeproof.conformance.manifests.app_version import read_template
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Kustomized, Location, Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field

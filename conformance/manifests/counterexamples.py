@@ -28,7 +28,7 @@ from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 

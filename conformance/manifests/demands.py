@@ -19,8 +19,9 @@ from kubeproof.conformance.manifests.turns import get_event
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.properties import list_property_ids
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import list_object_demands, make_demand

@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import (
     HIDDEN,
     Application,

@@ -19,7 +19,7 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards

@@ -16,7 +16,7 @@ from kubeproof.conformance.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, Risk, locate, make_fact
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer

@@ -14,7 +14,7 @@ from functools import cached_property
 
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import HIDDEN
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart

@@ -18,7 +18,7 @@ from kubeproof.conformance.manifests.discovery import name_some
 from kubeproof.conformance.manifests.ledger import record
 from kubeproof.conformance.manifests.reading import decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template

@@ -27,7 +27,7 @@ from kubeproof.conformance.manifests.events import parse_event
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import FailedDownload, Unavailable, Unevaluated

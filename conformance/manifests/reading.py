@@ -47,7 +47,7 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, LeftOut, StandIn, expand

@@ -14,7 +14,8 @@ from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import explain_idle
 

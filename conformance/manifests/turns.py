@@ -16,7 +16,8 @@ from kubeproof.conformance.manifests.rounds import DEFAULT_ROUNDS, Rounds
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class Turns:

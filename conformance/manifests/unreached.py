@@ -20,7 +20,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files

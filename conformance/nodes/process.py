@@ -21,7 +21,7 @@ from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.raft.trace.violation import shortened
 
 LINE_BYTES_MAX = 1 << 20

@@ -24,7 +24,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.model.client import READ, Ask
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.setup import Setup

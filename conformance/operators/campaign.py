@@ -68,8 +68,8 @@ from kubeproof.conformance.run.findings import Excuse, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4

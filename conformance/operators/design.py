@@ -28,7 +28,7 @@ from kubeproof.conformance.run.details.campaign import DesignCoverage
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Excuse, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designs import wording
 from kubeproof.conformance.systems.kubernetes.designs.causes import make_excuse
 from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker

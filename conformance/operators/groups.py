@@ -25,9 +25,8 @@ from kubeproof.conformance.operators.oracles import UNWATCHED, format_difference
 from kubeproof.conformance.operators.states import format_field_path
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.english import join_with_and, shortened
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Target, compose_sentence, describe_object_change
 

@@ -56,7 +56,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.campaign import DesignCoverage
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 SAMPLES_MAX = 24
 ERRORS = frozenset({KEEPS_FAILING, NEVER_CONNECTS})

@@ -55,15 +55,16 @@ from kubeproof.conformance.run.details.campaign import (
     ReachedLimit,
 )
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.english import format_count, join_with_and, shortened
 from kubeproof.conformance.run.extras import format_install_command
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.output_kinds import MARK
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.workers.executor import WorkerLost
 
 KIND = "operator"

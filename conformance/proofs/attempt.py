@@ -12,7 +12,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 @dataclass(slots=True)

@@ -23,8 +23,9 @@ from kubeproof.conformance.proofs.recording.loader import WatchedFile
 from kubeproof.conformance.proofs.recording.settings import assume_constant
 from kubeproof.conformance.proofs.undecorated import find_skipped_declaration, find_undecorated
 from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.names import require_known, suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.models.logic.deadline import check_time
 from kubeproof.models.logic.hypotheses import Hypothesis, select_named
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed

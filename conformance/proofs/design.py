@@ -39,7 +39,7 @@ from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.proof import STOPS_WRITING, DesignRemedy
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.prover import Opinion

@@ -12,7 +12,8 @@ from dataclasses import dataclass, field, replace
 
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 GROWTH = 4
 """Each round has so many times the budgets of the one before."""

@@ -19,10 +19,11 @@ from pathlib import Path
 
 from kubeproof.conformance.explore.dependencies import find_direct_imports
 from kubeproof.conformance.proofs.work import PROVER, SOLVER, Control, ControlOutcome, ProofOptions, get_task
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unfinished import PACKAGE, has_program_changed
-from kubeproof.conformance.run.verdict import Details, Result
 from kubeproof.models.catalogue import LINKS
 from kubeproof.models.logic.prover import Outcome, Task
 from kubeproof.models.logic.unbounded import Status

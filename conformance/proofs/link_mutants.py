@@ -15,7 +15,8 @@ from kubeproof.conformance.proofs.work import SOLVER
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models.logic.links import Link
 
 

@@ -32,7 +32,8 @@ from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.harmless import list_harmless
 from kubeproof.models.logic import hints

@@ -48,7 +48,8 @@ from kubeproof.conformance.proofs.work import (
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.hints import Hints

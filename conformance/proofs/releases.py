@@ -6,7 +6,7 @@ import re
 from typing import NamedTuple
 
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 from kubeproof.models.logic.hypotheses import Hypothesis, Version
 

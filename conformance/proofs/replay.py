@@ -22,9 +22,9 @@ from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.story import Remark, Story, join_remarks, number_steps
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
 from kubeproof.models.logic.formulas import Function, Integer, Real, Relation, Sort, Variable
 from kubeproof.models.logic.grounded import list_universes

@@ -17,7 +17,7 @@ from kubeproof.conformance.proofs.work import load_specification
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.output_kinds import TLA
 from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.models.logic.formulas import LanguageError
 from kubeproof.models.logic.specification import Property, Specification
 from kubeproof.models.logic.theorems import Theorem

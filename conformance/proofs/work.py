@@ -23,8 +23,8 @@ from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unfinished import Unfinished, hash_program
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor, InProcess
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models import catalogue

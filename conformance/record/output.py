@@ -21,7 +21,7 @@ from typing import Any, BinaryIO
 from kubeproof.conformance.run.files import overwrite
 from kubeproof.conformance.run.outputs import SCRATCH_PREFIX
 from kubeproof.conformance.run.replacing import find_descriptor
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 class CannotBeWritten(Exception):

@@ -19,7 +19,7 @@ from typing import BinaryIO
 
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 def require_extra() -> None:

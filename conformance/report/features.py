@@ -10,7 +10,8 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.features import AcceptedDifferences, Feature, Support
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 def tabulate_features(features: Iterable[Feature]) -> Table:

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails, RejectionDetails
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def get_line(result: Result) -> int | None:

@@ -6,7 +6,9 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from kubeproof.conformance.run.verdict import Result, Verdict, format_step_count
+from kubeproof.conformance.run.english import format_step_count
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 AFTER_RANDOM_WALKS = "search a small size exhaustively, since random steps can only find violations"
 

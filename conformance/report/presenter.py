@@ -16,11 +16,13 @@ from kubeproof.conformance.report import opening, problems
 from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, Table, merge, name_input
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
 from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

@@ -9,7 +9,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Place
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 FEW_NAMES = 5
 """A line that starts with more ids than this hides what it says about them."""

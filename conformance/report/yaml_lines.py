@@ -19,7 +19,7 @@ from msgspec import structs
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, conceal
 
 FILE_BYTES_MAX = 2 << 20

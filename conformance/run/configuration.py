@@ -17,7 +17,7 @@ import msgspec
 from msgspec import inspect
 
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 Keys = tuple[str | int, ...]
 """The way to a value: the keys of tables, and positions in lists."""

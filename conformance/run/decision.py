@@ -12,9 +12,12 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from kubeproof.conformance.run.demands import Demand
+from kubeproof.conformance.run.details.base import Details
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 @dataclass(slots=True)

@@ -10,8 +10,8 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.run.verdict import shortened
 
 END = "the end of the Run"
 WHOLE_EVENT = "event"

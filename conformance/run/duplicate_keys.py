@@ -5,7 +5,8 @@ from __future__ import annotations
 import json
 import re
 
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.result import InvalidInput
 
 _TOKEN = re.compile(rb'("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]')
 """A string, with its colon if it is a key, or a brace."""

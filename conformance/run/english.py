@@ -1,8 +1,11 @@
-"""The grammar that messages share: plurals, counts, enumerations and numbered lists."""
+"""The grammar that messages share: plurals, counts, enumerations, numbered lists and shortened quotations."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+
+LONGEST_TEXT = 500
+"""The maximum length of text from the input that a message repeats."""
 
 
 def pluralize(word: str) -> str:
@@ -29,3 +32,13 @@ def number_sentences(sentences: Iterable[str]) -> list[str]:
     """Return the sentences with their numbers, which are aligned."""
     texts = list(sentences)
     return [f"{number:>{len(str(len(texts)))}}. {text}" for number, text in enumerate(texts, 1)]
+
+
+def format_step_count(count: int) -> str:
+    """Return the length of a path in words: "1 step", "2 steps"."""
+    return "1 step" if count == 1 else f"{count} steps"
+
+
+def shortened(text: str, length_max: int = LONGEST_TEXT) -> str:
+    """Return the text, or its beginning if it is too long."""
+    return text if len(text) <= length_max else f"{text[:length_max]}..."

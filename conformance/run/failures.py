@@ -12,8 +12,8 @@ from enum import Enum
 from functools import cache
 from typing import NamedTuple
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import shortened
 
 
 class Engine(Enum):

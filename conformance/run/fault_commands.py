@@ -15,8 +15,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.interruption import defer_signals
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 
 OPTION = "--custom-fault"
 RECOVERY_FACTOR = 4

@@ -18,7 +18,7 @@ from typing import BinaryIO
 
 from kubeproof.conformance.run.outputs import announce_output
 from kubeproof.conformance.run.replacing import find_descriptor
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 OPEN_FILES = Path("/proc/self/fd")
 

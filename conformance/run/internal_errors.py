@@ -15,7 +15,7 @@ from pathlib import Path
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.machine import explain_exception
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 PREFIX = "internal error, a bug in kubeproof itself; please send this line to kubeproof's maintainers: "
 DEBUG = "KUBEPROOF_DEBUG"

@@ -21,8 +21,8 @@ import msgspec
 
 from kubeproof.conformance.run.cache import locate_cache_folder
 from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unfinished import has_program_changed, hash_program
-from kubeproof.conformance.run.verdict import InvalidInput
 
 SWITCH = "KUBEPROOF_NO_CACHE"
 BYTES_MAX = 64 << 20

@@ -17,8 +17,9 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 
 WORKER_MB = 512
 """The memory that is set aside for each worker that searches or proves."""

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable
 from difflib import SequenceMatcher, get_close_matches
 
 from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 LISTED = 12
 """A longer list of names is not printed where a close one can be suggested."""

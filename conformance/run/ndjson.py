@@ -32,7 +32,7 @@ from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.machine import record_failed_read
 from kubeproof.conformance.run.packed import Damaged, decompress_blocks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 BLOCK_BYTES = 1 << 18
 # Without a limit, a line that never ends would fill the memory. Decoded JSON takes a multiple of its bytes.

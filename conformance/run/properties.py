@@ -15,7 +15,8 @@ from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 NO_SUCH_PROPERTY = "no property has this name"
 """Why a misspelt requirement is not checked."""

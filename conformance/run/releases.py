@@ -13,7 +13,8 @@ from typing import NamedTuple
 
 from msgspec import UNSET, UnsetType, structs
 
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.release import DEFAULT_RELEASE, KNOWN, PATCHES, SUPPORTED, Release
 
 GivenRelease = str | float | None

@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.output_kinds import OutputKind, name_content
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.tracked import may_be_tracked
-from kubeproof.conformance.run.verdict import InvalidInput
 
 _START_BYTES = 8192
 _NEUTRAL_SUFFIXES = ("", ".txt", ".out", ".tmp")

@@ -22,8 +22,9 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import make_evidence_folder
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 ALL_FAULTS = "all"
 

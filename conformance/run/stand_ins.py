@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator
 from itertools import tee
 
 from kubeproof.conformance.run.difference import ReplayMismatch
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.former_mix import is_of_mix
 from kubeproof.conformance.run.run import Event, Header, RunReader
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 STAND_INS = (DEFAULT_RELEASE, Release.V1_34)

@@ -20,8 +20,10 @@ import msgspec
 
 import kubeproof
 from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.kinds import read_details
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 PACKAGE = Path(__file__).parents[2]
 PARTS = ("models", "impl", "conformance", "traces")

@@ -10,7 +10,8 @@ from msgspec import UNSET
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.properties import restore_account
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 KIND = "requirement"
 """The kind of a result that is only about a demand."""

@@ -14,7 +14,8 @@ from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models.catalogue import NAMES, load
 
 ALL_TAKEN = "every_action_is_taken"

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 

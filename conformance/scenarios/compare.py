@@ -34,7 +34,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.demands import demand_budgets, demand_settings, find_used_settings
 from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, list_stated, load
 from kubeproof.conformance.systems.raft.model.model import build_raft_model

@@ -18,8 +18,9 @@ from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, RunReader
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.replay import REPLAY, replay
 

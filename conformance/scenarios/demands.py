@@ -21,7 +21,7 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.own_model import is_own

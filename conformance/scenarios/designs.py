@@ -22,12 +22,13 @@ from kubeproof.conformance.run.details.exploration import (
     ExploredHazard,
     RefusedStep,
 )
+from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import InvalidInput, Result, format_step_count
 from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Counterexample, How, collect_statistics, save_counterexample
 from kubeproof.conformance.scenarios.own_design import DesignScenario, OwnDesign, import_design

@@ -49,6 +49,7 @@ from kubeproof.conformance.run.details.exploration import (
     RefinementCounts,
     SlowOrder,
 )
+from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
@@ -57,8 +58,9 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, format_step_count
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.demands import demand_budgets, demand_forbidden_goals, find_used

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario, list_stated, load

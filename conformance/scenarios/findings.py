@@ -14,7 +14,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.graph import Way

@@ -13,12 +13,14 @@ from pathlib import Path
 import msgspec
 from msgspec import structs
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.kept import Kept
 from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class PackedResult(msgspec.Struct):

@@ -35,7 +35,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.node_searches import search_scenarios
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.conformance.workers.processes import map_in_order

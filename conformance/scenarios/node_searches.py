@@ -28,7 +28,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.demands import list_scenario_demands
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.findings import NOT_WITNESSED

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
 from kubeproof.conformance.systems.kubernetes.designed.deepening import GREATEST_BOUNDS
 from kubeproof.conformance.systems.kubernetes.designed.model import build_model

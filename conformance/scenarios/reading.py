@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 import yaml
 
 from kubeproof.conformance.run.invisible import REPLACE_IT, find_control_character, find_no_break_space
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|[^:]*:.*")
 """Numbers that are octal or sexagesimal in YAML 1.1."""

@@ -23,8 +23,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
 from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import Own, OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors

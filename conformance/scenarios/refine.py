@@ -22,7 +22,7 @@ from kubeproof.conformance.refinement.once import IdentityCache
 from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Specification
 

@@ -15,11 +15,11 @@ from msgspec import UNSET
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.system import Model, Property
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, RefinementCounts
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.english import format_step_count, join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, format_step_count
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.explore import Counterexample, save_counterexample
 from kubeproof.conformance.scenarios.findings import SearchAccount

@@ -39,7 +39,8 @@ from kubeproof.conformance.run.former_mix import MIX, forget_mix
 from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import GivenRelease, check_release, choose_release, spell_release
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 from kubeproof.impl.release import DEFAULT_RELEASE, Release

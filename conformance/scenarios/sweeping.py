@@ -40,9 +40,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.recorded import SENTENCE
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE

@@ -22,7 +22,8 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, list_shipped, load, resolve_bug_name
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Counterexample, make_finding, save_counterexample
 from kubeproof.conformance.scenarios.findings import SearchAccount

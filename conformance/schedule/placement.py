@@ -33,7 +33,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.blame import blame_fields, locate_field
 from kubeproof.conformance.schedule.configuration import load_configuration

@@ -19,7 +19,7 @@ from types import FrameType
 from typing import NamedTuple
 
 from kubeproof.conformance.run.children import is_in_foreground, start_command
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 GRACE_S = 10

@@ -1,6 +1,6 @@
 """Reads `--feature-gates` of `kubeproof serve`. All gates but one have the defaults of the release."""
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 GATE = "CoordinatedLeaderElection"
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS

@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.apiserver.client import conceal_status
 from kubeproof.conformance.record.etcd.member_log import find_last_words
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.fault_commands import run_fault_command
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 PANIC = "panic: cannot open postgres://kine:hunter22@db/state"
 CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"

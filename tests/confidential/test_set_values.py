@@ -9,7 +9,8 @@ import pytest
 from kubeproof.conformance.manifests.causes import Reason
 from kubeproof.conformance.manifests.set_values import SetValues
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Suggestion
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from tests.commands import run
 from tests.confidential.markers import PIN, PREFIX, encode, find_markers

@@ -10,7 +10,7 @@ from pathlib import Path
 import msgspec
 
 from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case

@@ -20,7 +20,7 @@ from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrec
 from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES

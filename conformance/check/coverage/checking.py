@@ -21,8 +21,9 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.properties import AS_EXPECTED
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models import catalogue
 
 _UNFINISHED = (GapKind.LIMIT, GapKind.FAILED_WORK)

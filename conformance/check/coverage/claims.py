@@ -13,7 +13,7 @@ from msgspec import Struct
 from kubeproof.conformance.check.coverage.edits import Change
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.models import catalogue
 from kubeproof.models.logic.specification import Specification
 

@@ -23,7 +23,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, Recording, TraceFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide

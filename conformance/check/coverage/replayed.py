@@ -27,7 +27,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.refinement.membership import MEMBERSHIP

@@ -15,8 +15,8 @@ from kubeproof.conformance.report.presenter import Presenter, count_passed
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Evidence, Place
 from kubeproof.conformance.run.details.exploration import BugDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import Verdict, format_step_count
+from kubeproof.conformance.run.english import format_count, format_step_count
+from kubeproof.conformance.run.verdict import Verdict
 
 AFTER_FAILURE = "tell kubeproof's maintainers, since its self-test has failed; that says nothing about your cluster"
 

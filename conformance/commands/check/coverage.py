@@ -12,7 +12,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_checked, list_outside
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 class Topic(NamedTuple):

@@ -12,8 +12,9 @@ from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CACHE_LAG, name_controller, name_profile
 from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import add_demands, report_unmet
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.check.grouping import Group

@@ -18,7 +18,8 @@ from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 DIFF_LINES_MAX = 12
 REASONS_SHOWN = 3

@@ -6,8 +6,8 @@ from collections.abc import Collection
 
 from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header, peek_header
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 
 def is_hazard(result: Result, property_: str) -> bool:

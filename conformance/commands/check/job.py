@@ -30,8 +30,9 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.releases import check_release, choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.check.grouping import Group

@@ -29,8 +29,9 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import JOINED, join_names
 from kubeproof.conformance.run.properties import list_checked, list_violated
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

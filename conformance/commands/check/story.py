@@ -23,7 +23,8 @@ from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 
 FORMAT = "kubernetes"
 STORIES_SHOWN = 3

@@ -21,7 +21,8 @@ from kubeproof.conformance.commands.check.writes import format_write_diff, index
 from kubeproof.conformance.run.details.check import CheckDetails, Incident
 from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity

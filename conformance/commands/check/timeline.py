@@ -16,7 +16,8 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Tab
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.check import Incident, TimelineMark
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_event, list_causes, list_losses
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth

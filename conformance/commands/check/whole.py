@@ -8,8 +8,8 @@ from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.whole import SYSTEM
 
 INAPPLICABLE = ("--always", "--eventually", "--clock-skew", "--model", "--initial-value", "--rules", "--spec")

@@ -6,7 +6,8 @@ from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
 from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_REFINED, NOT_WITNESSED
 
 AFTER_LIMIT = "use smaller bounds, or --checkpoint DIR, from which a later search resumes"

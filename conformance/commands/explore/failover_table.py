@@ -12,7 +12,8 @@ from collections.abc import Mapping, Sequence
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 

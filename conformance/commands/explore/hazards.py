@@ -9,7 +9,7 @@ from kubeproof.conformance.commands.explore.places import locate_finding
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def list_reachable_hazards(result: Result) -> list[ExploredHazard]:

@@ -13,7 +13,8 @@ from kubeproof.conformance.commands.configured_folder import find_folder
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.options import require_distinct_settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.failover.search.result import Expectations

@@ -11,7 +11,7 @@ from kubeproof.conformance.report.yaml_lines import QUOTE_LENGTH_MAX, find_line,
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
 from kubeproof.conformance.run.ndjson import is_regular_file
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED
 
 DEFINITIONS = ("Property", "Recoverable", "Eventually")

@@ -16,7 +16,8 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import state_fix
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes

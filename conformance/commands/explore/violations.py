@@ -18,8 +18,9 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, WorkloadSearch
+from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Result, format_step_count
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
 from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
 

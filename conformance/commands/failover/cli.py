@@ -45,7 +45,7 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.failover import OUTAGE_HAZARDS, FailoverDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.progress import is_progress_shown
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--component", "--coordinated"
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"

@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.options import list_assignments, reject_opti
 from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.commands.explore.options import ExploreOptions

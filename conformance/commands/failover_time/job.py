@@ -34,7 +34,7 @@ from kubeproof.conformance.run.durations import parse_duration
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.election.failover_time import Failure

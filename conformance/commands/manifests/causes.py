@@ -25,7 +25,8 @@ from kubeproof.conformance.run.details.manifests import (
     Repair,
 )
 from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class Symptom(NamedTuple):

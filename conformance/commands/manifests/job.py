@@ -18,7 +18,7 @@ from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import reject_long_names
 from kubeproof.conformance.run.progress import is_progress_shown, show_progress
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.accepted import Acceptance

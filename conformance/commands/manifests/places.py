@@ -16,7 +16,7 @@ from kubeproof.conformance.commands.configuration import FILE, OWN_FILE
 from kubeproof.conformance.report.fields import get_evidence
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Tree, read_tree
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, SUFFIXES

@@ -26,7 +26,7 @@ from kubeproof.conformance.run.details.manifests import (
 )
 from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 HEADLINE_LENGTH_MAX = 87

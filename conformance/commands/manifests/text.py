@@ -17,7 +17,8 @@ from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.run.details.manifests import BaseDetails, Exemption, ManifestsDetails, Repairs
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 
 CLAIMS_MAX = 3

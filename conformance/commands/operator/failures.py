@@ -12,8 +12,8 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import STEPS_MAX
 from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup, KnownHazard
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import LONGEST_TEXT, Verdict
+from kubeproof.conformance.run.english import LONGEST_TEXT, format_count
+from kubeproof.conformance.run.verdict import Verdict
 
 DIFF_MAX = 12
 LOG_ENDS = 3

@@ -15,8 +15,8 @@ from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import GivenRelease, check_release
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import add_demands
-from kubeproof.conformance.run.verdict import Result
 
 
 def make_jobs(

@@ -11,8 +11,9 @@ from kubeproof.conformance.proofs.releases import read_etcd_release
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.proof import ProofDetails, SolverDetails
 from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 RELEASE = Demand(
     DemandKind.VALUE,

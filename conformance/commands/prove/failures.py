@@ -20,7 +20,8 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 BRACES = "in a state, the braces list all elements of a type, or those for which a variable is true"
 VACUITY = {

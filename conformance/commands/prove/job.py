@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def make_jobs(options: ProveOptions, execution: Execution, default_release: GivenRelease = None) -> Iterator[Job]:

@@ -16,7 +16,8 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Limit, name_reached_limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 def diagnose_mutants(results: Sequence[Result], limits: Sequence[Limit], *, explain: bool) -> Diagnosis:

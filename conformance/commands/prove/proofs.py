@@ -15,7 +15,8 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Table, make_
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.details.proof import STOPS_WRITING, NamedHypothesis, ProofDetails, group_hypotheses, warn_of_unmet
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.models.catalogue import LINKS, NAMES, THEOREM
 
 NAMES_MAX = 8

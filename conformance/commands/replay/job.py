@@ -10,7 +10,7 @@ from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, reject_option
 from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 class ReplayOptions(Options):

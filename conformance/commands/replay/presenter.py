@@ -17,9 +17,10 @@ from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import WHOLE_EVENT
+from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Verdict, format_step_count
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

@@ -7,7 +7,7 @@ from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def make_jobs(options: ScheduleOptions, _execution: Execution) -> list[Job]:

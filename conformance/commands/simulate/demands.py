@@ -8,8 +8,8 @@ from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.failures import SIMULATION, find_id
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.simulation import ALL_FAULTS
-from kubeproof.conformance.run.verdict import Result
 
 BUG = Demand(DemandKind.VALUE, "--bug")
 """No run that holds uses it, since only a violation shows that a run has come to an injected bug."""

@@ -22,7 +22,7 @@ from kubeproof.conformance.commands.table import prefer
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.replacing import list_mentioned, require_replaceable
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 SimulateSeed = Callable[[int, Limits], Result]
 

@@ -30,8 +30,9 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED, list_unchecked
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load_in_default_release

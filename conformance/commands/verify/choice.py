@@ -24,8 +24,8 @@ from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.verify.entries import list_entries
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import InvalidInput
 
 UNCONFIGURED = (
     f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`, "

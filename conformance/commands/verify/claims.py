@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 CLAIMS = Path(__file__).with_name("claims.tsv")
 NO_CODE = "no code: "

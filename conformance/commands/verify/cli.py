@@ -36,7 +36,7 @@ from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.output_kinds import DIFF, SUMMARY
 from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

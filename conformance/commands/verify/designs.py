@@ -26,8 +26,8 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import restore_account
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.designs import explore_design_file
 from kubeproof.models.typed_store import Design
 

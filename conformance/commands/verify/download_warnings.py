@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestWarning
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads

@@ -32,7 +32,7 @@ from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import ConformTable, Node, Project, Refining
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 FIRST_KEYS = ("failover", "operators", "conform", "prove", "designs", "check", "replay", "explore", "models", "nodes")
 """The order of the results. Any other key whose entries are options follows these."""

@@ -15,7 +15,7 @@ from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.refinement.guards import list_exempt_guards, list_guards
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.models.catalogue import load
 
 MEASURED = (

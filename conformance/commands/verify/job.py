@@ -34,8 +34,9 @@ from kubeproof.conformance.commands.verify.turns import Turns
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.replacing import Output
+from kubeproof.conformance.run.result import InputError, InvalidInput, Result
 from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import EXIT_CODES, InputError, InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
 
 PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 """With a ray cluster, each job of these entries runs on one worker."""

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 RUNS = 150
 PLANTED = {

@@ -25,7 +25,7 @@ from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.machine import MachineFault, collect_faults, reject_long_names
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.accepted import Acceptance, Usage

@@ -10,7 +10,7 @@ import msgspec
 from kubeproof.conformance.commands.configuration import HERE, expand_patterns, find_configuration, name_configuration
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 NO_INPUTS = ("out", "exclude", "accept", "invariants", "always", "eventually", "kinds", "only")
 """The text of these keys is never a file to read, although it may resemble one."""

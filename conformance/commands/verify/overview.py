@@ -25,7 +25,8 @@ from kubeproof.conformance.report.together import diagnose_all, format_time, has
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
 from kubeproof.conformance.run.progress import is_progress_shown, show_position
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 
 CHANGES_MAX = 5

@@ -29,7 +29,7 @@ from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 
 Host = Annotated[

@@ -16,7 +16,8 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):

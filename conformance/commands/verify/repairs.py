@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.run.details.manifests import BaseDetails, Repairs
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.base import Base

@@ -33,6 +33,7 @@ from kubeproof.conformance.explore.compiled.compiling import is_large, postpone_
 from kubeproof.conformance.run import unfinished
 from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.kinds import read_details
 from kubeproof.conformance.run.details.simulation import SimulationDetails
@@ -40,8 +41,9 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import restore_account
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unfinished import PACKAGE, UnfinishedResults
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.findings import UNVIOLATED

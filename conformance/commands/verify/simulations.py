@@ -22,7 +22,7 @@ from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import VARIED_EVENTS, run_plan

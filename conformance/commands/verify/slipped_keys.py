@@ -9,7 +9,7 @@ from typing import Any
 
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 def reject_slipped_invariants(project: Project) -> None:

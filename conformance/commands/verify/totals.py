@@ -26,7 +26,7 @@ from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 HEADS = ("part", "proven", "checked on the reference", "searches", "states", "single runs", "real traces")
 SAMPLE_SIZES = ("worlds", "seeds")

@@ -9,7 +9,8 @@ from dataclasses import replace
 from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class Turns:

@@ -21,7 +21,8 @@ from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import PATCHES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import Object

@@ -41,7 +41,7 @@ from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, load_settings
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.impl.store.requests import RangeRequest
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.details.apiserver import Guarantee
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.features import Feature, Support, merge_features
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SPARES_OLD_ETCD, SUCCEEDS, Property
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import BLAMELESS, rank_finding

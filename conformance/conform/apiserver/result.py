@@ -26,7 +26,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.output_kinds import RUN
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 KIND = "conform"
 

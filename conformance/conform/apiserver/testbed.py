@@ -33,7 +33,7 @@ from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
 from kubeproof.conformance.run.features import NUMERIC_VERSIONS
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver import messages
 from kubeproof.impl.client.requests import Object

@@ -28,7 +28,7 @@ from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.features import NOT_IMPLEMENTED
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import Object
 

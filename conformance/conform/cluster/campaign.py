@@ -40,7 +40,7 @@ from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER, pods_that_fit_are_bound
 from kubeproof.impl.control_plane.names import SCHEDULER

@@ -23,7 +23,7 @@ from kubeproof.conformance.operators.harness.steps import describe_step, list_re
 from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type_problem
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET

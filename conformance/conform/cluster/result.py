@@ -50,8 +50,8 @@ from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header
-from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.conformance.systems.kubernetes.whole import SYSTEM

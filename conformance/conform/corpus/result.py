@@ -48,7 +48,8 @@ from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES, CaseMismatch

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from kubeproof.conformance.conform.components import Component
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS, Family

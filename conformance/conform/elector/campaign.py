@@ -24,7 +24,7 @@ from kubeproof.conformance.operators.harness.server import LEADER
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.trace.causes import NO_DEADLINE
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import ADMIN, HARNESS, Options, Pings, Timers, Trace

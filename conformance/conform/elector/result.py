@@ -34,7 +34,8 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.output_kinds import LOG, MARK, RUN
 from kubeproof.conformance.run.outputs import make_evidence_folder
 from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace

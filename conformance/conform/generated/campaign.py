@@ -35,7 +35,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 
 PLANS_PER_FAULT = 3

@@ -48,7 +48,8 @@ from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.output_kinds import MARK
 from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.workers.executor import WorkerLost
 
 SUBJECT = "generated plans"

@@ -42,7 +42,7 @@ from kubeproof.conformance.run.acceptance import get_accepted_keys, has_key
 from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import ReleaseChoice, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import FEATURES_SINCE, Release

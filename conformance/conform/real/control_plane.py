@@ -29,7 +29,7 @@ from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS

@@ -24,12 +24,13 @@ from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Result, shortened
 from kubeproof.conformance.scenarios.replay import REPLAY
 
 ATTEMPTS_MAX = 3

@@ -23,9 +23,11 @@ from kubeproof.conformance.record.etcd.leftovers import describe_leftover
 from kubeproof.conformance.record.etcd.workload import PREFIX
 from kubeproof.conformance.run.decision import Account, Decision, decide
 from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.interruption import Interrupted, defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 KIND = "conform"
 IGNORED = "ignored"

@@ -19,9 +19,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.ndjson import LineDecoder, align_to_lines, open_archives_around, read_blocks, read_chunks
 from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.unread import UnreadKeys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader

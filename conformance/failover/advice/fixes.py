@@ -33,7 +33,7 @@ from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.failover import TWO_LEADERS, ClusterChange
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import compute_longest_work
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

@@ -18,7 +18,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.failover.inputs.records import ETCD, Source
 from kubeproof.conformance.failover.inputs.unsupported import PLACEHOLDER
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 SERVER = "control-plane"
 WORKER = "workers"

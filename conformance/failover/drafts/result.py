@@ -19,7 +19,7 @@ from kubeproof.conformance.run.details.failover import Concern, FailoverDetails
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 LACKS = {
     "distribution": "the distribution",

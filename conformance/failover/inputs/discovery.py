@@ -40,7 +40,7 @@ from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import SeveralFiles, read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, SUFFIXES, Manifest, unpack_objects

@@ -30,7 +30,7 @@ from kubeproof.conformance.failover.inputs.records import (
 )
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER

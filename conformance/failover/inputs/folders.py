@@ -31,7 +31,7 @@ from kubeproof.conformance.failover.inputs.roles import (
 )
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")

@@ -17,7 +17,7 @@ from kubeproof.conformance.failover.inputs.records import BUNDLED, ENDPOINT, KUB
 from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import parse_size
 from kubeproof.conformance.systems.kubernetes.objects import fields

@@ -6,7 +6,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Text
 from kubeproof.conformance.run.invisible import find_undecodable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Printed, read_documents
 
 

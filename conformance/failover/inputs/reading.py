@@ -63,7 +63,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import is_misspelling
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release, parse_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests

@@ -15,7 +15,7 @@ from kubeproof.conformance.failover.inputs.readers.addresses import is_ip, parse
 from kubeproof.conformance.failover.inputs.readers.facts import Facts, ServiceAddress
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, unpack_objects
 
 CLASSES = ("", "kube-vip.io/kube-vip-class")

@@ -21,7 +21,7 @@ from kubeproof.conformance.failover.inputs.readers import talos, talos_replaceme
 from kubeproof.conformance.failover.inputs.readers.facts import Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 
 def open_listed(facts: Facts, given: Sequence[Text], limits: Limits) -> Iterator[Text]:

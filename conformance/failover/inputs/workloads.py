@@ -30,7 +30,8 @@ from kubeproof.conformance.manifests.world.topology import iter_strings
 from kubeproof.conformance.manifests.world.world import Cluster
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.objects import fields

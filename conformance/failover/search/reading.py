@@ -38,7 +38,7 @@ from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease, ReleaseChoice, check_release, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes

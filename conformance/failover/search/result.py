@@ -29,7 +29,8 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario

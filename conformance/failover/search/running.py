@@ -20,7 +20,8 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Ex
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario

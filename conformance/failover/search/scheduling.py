@@ -25,7 +25,8 @@ from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.gaps import GapKind, Limit
 from kubeproof.conformance.run.limits import FirstTurn
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
 from kubeproof.conformance.workers.executor import WorkerLost

@@ -17,7 +17,8 @@ from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 
 KEYS = ("require", "failures", "procedures", "stories")
 FIX = "for the cause and a fix, run `kubeproof failover` with only these files"

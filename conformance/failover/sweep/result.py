@@ -34,7 +34,7 @@ from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore_sweep
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.scenarios.sweeping import Fitted

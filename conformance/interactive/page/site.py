@@ -22,7 +22,7 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
 

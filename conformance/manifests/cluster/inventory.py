@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.cluster.workloads import KINDS, Order, Work
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.state import Memo
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_awaited, list_steps

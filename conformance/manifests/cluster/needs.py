@@ -18,7 +18,7 @@ from difflib import get_close_matches
 from typing import NamedTuple
 
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref

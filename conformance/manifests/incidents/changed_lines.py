@@ -28,7 +28,7 @@ from kubeproof.conformance.manifests.risks import FACTS
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place, Suspect
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk

@@ -19,9 +19,9 @@ from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader, make_run_format
 from kubeproof.conformance.run.stand_ins import try_stand_ins
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.release import Release
 
 

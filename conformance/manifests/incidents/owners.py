@@ -23,7 +23,7 @@ from kubeproof.conformance.manifests.incidents.patches import describe_unexplore
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Suggestion, collect_suggestions
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal

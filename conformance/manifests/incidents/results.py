@@ -70,7 +70,8 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.environment import HAS_DEFAULT_CLASS
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

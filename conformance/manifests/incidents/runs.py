@@ -62,8 +62,8 @@ from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values

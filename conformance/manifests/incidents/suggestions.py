@@ -50,7 +50,8 @@ from kubeproof.conformance.run.details.manifests import Place, Suggestion
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk

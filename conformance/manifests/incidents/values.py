@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.incidents.patches import Changes, contains,
 from kubeproof.conformance.manifests.incidents.placeholders import Guesses
 from kubeproof.conformance.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.manifests.incidents.selectors import find_selected
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.values import Key, read_keys
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref

@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.base import render_application
 from kubeproof.conformance.manifests.left_out import refer_to_application
 from kubeproof.conformance.manifests.old_errors.proposal import Proposal, list_causes
 from kubeproof.conformance.manifests.risks import RENDERED
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable

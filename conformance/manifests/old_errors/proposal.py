@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, Risk, make_f
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import record_fault
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location

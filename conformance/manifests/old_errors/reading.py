@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.old_errors.proposal import Proposal, list_c
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, RENDERED
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template

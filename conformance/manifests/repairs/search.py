@@ -26,7 +26,8 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 
 SUGGESTION_CHECKS_MAX = 12
 CHECKS_MAX = 40

@@ -25,7 +25,7 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.repairs.edits import Edits, read_editable
 from kubeproof.conformance.manifests.repairs.yaml_files import NotEditable, Splice, YamlFile, get_child, get_text
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Place, Suggestion, collect_suggestions
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field

@@ -24,7 +24,7 @@ from kubeproof.conformance.manifests.state import State
 from kubeproof.conformance.manifests.world.crowding import NeedsNodes
 from kubeproof.conformance.manifests.world.traits import Reductions
 from kubeproof.conformance.manifests.world.world import Scope, World
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 

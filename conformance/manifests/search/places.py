@@ -17,7 +17,7 @@ from kubeproof.conformance.manifests.search.replicas import Names
 from kubeproof.conformance.manifests.search.walkers import Witness
 from kubeproof.conformance.manifests.state import Memo
 from kubeproof.conformance.manifests.world.world import Scope, World
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.growth import survives_more_pods
 from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences

@@ -13,8 +13,8 @@ from kubeproof.conformance.nodes.long_runs.run import Case, Run, repeat_run
 from kubeproof.conformance.nodes.long_runs.storm import Move
 from kubeproof.conformance.nodes.options import validate_node_options
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import LONG_RUN_SYSTEM, Event, Header, LineSink, write_run
-from kubeproof.conformance.run.verdict import InvalidInput
 
 
 class Saved(msgspec.Struct, forbid_unknown_fields=True):

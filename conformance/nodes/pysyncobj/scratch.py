@@ -25,7 +25,7 @@ from kubeproof.conformance.nodes.narration import format_briefly
 from kubeproof.conformance.nodes.node import Answer, Event, Node, Sent
 from kubeproof.conformance.nodes.pysyncobj.process import Settings
 from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 PROCESS = "kubeproof.conformance.nodes.pysyncobj.scratch_process"
 TIMEOUT_S = 120.0

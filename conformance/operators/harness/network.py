@@ -24,7 +24,7 @@ from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.routes import Target, route_cluster, route_loopback, route_outside
 from kubeproof.conformance.operators.harness.stubs import Stubs
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.strategy import Object
 

@@ -27,7 +27,7 @@ from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.orphans import MARKER
 from kubeproof.conformance.run.outputs import find_scratch_parent
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 LINE_MAX = 4000
 """Characters of a line of output that are kept."""

@@ -25,7 +25,7 @@ from kubeproof.conformance.operators.harness.pod import Runtime
 from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.operators.harness.record import Key, OnlineChecker, Record
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object
 

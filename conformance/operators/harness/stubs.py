@@ -23,7 +23,7 @@ from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
 from kubeproof.conformance.operators.harness.routes import Target
 from kubeproof.conformance.operators.harness.surroundings import Address, Stub
 from kubeproof.conformance.run.interruption import defer_signals
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 START_S = 60
 RETRY_S = 0.01

@@ -19,7 +19,7 @@ from kubeproof.conformance.operators.harness.environment import CERTIFICATES
 from kubeproof.conformance.operators.harness.namespaces import SERVICE_ACCOUNT
 from kubeproof.conformance.operators.harness.pod import Host, Pod
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.strategy import Object
 

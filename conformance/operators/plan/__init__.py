@@ -27,7 +27,7 @@ from kubeproof.conformance.run.former_mix import forget_mix
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.run.releases import check_release, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants

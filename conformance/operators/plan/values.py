@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
 from kubeproof.conformance.systems.kubernetes.inputs.value_uses import ValueUses

@@ -44,7 +44,7 @@ from kubeproof.conformance.run.interruption import defer_signals, interrupt_on_s
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.progress import hide_progress, show_progress
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Cause
 

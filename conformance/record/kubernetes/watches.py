@@ -29,7 +29,7 @@ from kubeproof.conformance.record.output import CannotBeWritten, open_output_opt
 from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.output_kinds import WATCHES
 from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 
 PATHS = {

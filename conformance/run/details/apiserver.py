@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec import Struct, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.features import Feature
-from kubeproof.conformance.run.verdict import Details
 
 
 class Guarantee(Struct):

@@ -10,8 +10,9 @@ from typing import Any
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.verdict import Details, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 
 class CampaignEvent(Struct, frozen=True):

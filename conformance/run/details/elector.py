@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.check import TimelineLane, TimelineMark
 from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.verdict import Details
 
 
 class ElectorFinding(Struct):

@@ -6,8 +6,8 @@ from enum import StrEnum
 
 from msgspec import UNSET, Struct, UnsetType
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.place import Place as Place
-from kubeproof.conformance.run.verdict import Details
 
 
 class Evidence(Struct, frozen=True, order=True):

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from msgspec import Struct, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.verdict import Details, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 
 ASSUMED = "assumed"
 """The origin of a procedure that nothing in the files has selected."""

@@ -7,6 +7,7 @@ from collections.abc import Mapping
 import msgspec
 
 from kubeproof.conformance.run.details.apiserver import ApiServerDetails
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.cluster import ClusterDetails
@@ -22,7 +23,6 @@ from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.details.timing import TimingDetails
-from kubeproof.conformance.run.verdict import Details
 
 KINDS: Mapping[str, tuple[type[Details], ...]] = {
     "check": (CheckDetails,),

@@ -7,9 +7,9 @@ from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import Edit, EvidenceDetails, PropertyViolation
 from kubeproof.conformance.run.details.evidence import Place as Place
-from kubeproof.conformance.run.verdict import Details
 
 Enforcement = Literal["namespace", "proxy", "url"]
 """A network namespace; only a proxy, which a program could ignore; or only a check of the URL, as for SSH."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.verdict import Details
 
 
 class NodeRejection(Struct):

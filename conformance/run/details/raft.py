@@ -6,8 +6,8 @@ from typing import Any
 
 from msgspec import UNSET, Struct, UnsetType, field
 
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.evidence import EvidenceDetails
-from kubeproof.conformance.run.verdict import Details
 
 
 class DifferingStep(Struct):

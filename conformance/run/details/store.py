@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from msgspec import UNSET, Struct, UnsetType, field
 
-from kubeproof.conformance.run.verdict import Details
+from kubeproof.conformance.run.details.base import Details
 
 
 class StoreNeed(Struct):

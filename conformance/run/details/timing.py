@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.verdict import Details
+from kubeproof.conformance.run.details.base import Details
 
 ONE_LEADER = "one_leader"
 CLOCK_BEHIND = "clock behind"

@@ -22,7 +22,7 @@ import re
 from typing import cast
 
 from kubeproof.conformance.explore.system import Model, System
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.coordinated.narration import describe, narrate
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS, LEADER_RETURNS, ONE_LEADER, Properties
 from kubeproof.conformance.systems.coordinated.steps import ALL_FAULTS, BUDGET, FAULTS, Election

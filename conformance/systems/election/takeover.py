@@ -25,7 +25,7 @@ from kubeproof.conformance.explore.system import (
     System,
 )
 from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import Timing
 
 SYSTEM = "operator-lease"

@@ -16,9 +16,9 @@ from kubeproof.conformance.run.event_lines import extract_whole_events, find_wra
 from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.run.signatures import Signature
-from kubeproof.conformance.run.verdict import InvalidInput
 
 
 def _is_report(folder: Path, _: Limits) -> bool:

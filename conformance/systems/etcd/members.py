@@ -18,13 +18,14 @@ from msgspec import Struct, field
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.event_lines import skip_line
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.signatures import Signature
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
 
 SAME_REVISION = "same_revision"
 SAME_HASH = "same_hash"

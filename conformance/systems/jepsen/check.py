@@ -19,9 +19,9 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CheckedTrace, HistoryOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.skipped_lines import get_skipped_lines
 from kubeproof.conformance.run.unread import get_unread_keys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import (
     Entry,
     choose_model,

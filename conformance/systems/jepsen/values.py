@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubeproof.conformance.histories.model import format_edn
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, Set, Symbol, read
 
 

@@ -19,9 +19,9 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Citation
 from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Link, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import RunReader, make_run_format
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.signatures import (
     ETCD_RAFT_SIGNATURE,
     FACT_SIGNATURE,

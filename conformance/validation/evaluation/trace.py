@@ -10,8 +10,9 @@ from fractions import Fraction
 from itertools import chain, filterfalse
 from typing import Any, NamedTuple, TypeGuard
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.evaluation.compiler import simplify_number
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities, require_majorities
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place, Rows, Universes

@@ -12,9 +12,10 @@ from typing import NamedTuple
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
 from kubeproof.conformance.run.details.proof import SpecificationState
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import TraceFinding
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
 from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided

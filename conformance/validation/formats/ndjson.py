@@ -11,9 +11,10 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.json import encode
 
 from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.ndjson import LineDecoder
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.events import NOTHING, Event, Header
 
 EVENT_FIELDS = ("action", "args", "state", "changed", "unchanged", "step")

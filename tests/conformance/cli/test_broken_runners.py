@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.end_marks import add_end_mark, remove_end_mark
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild, render_kustomization
 from kubeproof.conformance.systems.kubernetes.inputs.running import run_offline

@@ -27,7 +27,8 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict, exit_code
 from tests import commands
 from tests.internal_errors import PLANTED
 

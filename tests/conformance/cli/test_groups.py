@@ -17,7 +17,8 @@ from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from tests import commands
 from tests.timing import expire_after
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.record.etcd.faults import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.failures import SEARCH, name_failure
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
 from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
 from kubeproof.models import catalogue

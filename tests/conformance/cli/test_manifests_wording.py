@@ -22,7 +22,8 @@ from kubeproof.conformance.report.together import diagnose_all, format_plain_tex
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.running import run_program
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

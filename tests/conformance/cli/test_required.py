@@ -16,7 +16,8 @@ import pytest
 import kubeproof
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.properties import format_property_counts, require_properties
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from tests import commands
 
 ROOT = Path(__file__).parents[3]

@@ -8,7 +8,7 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 ACCOUNTS = {
     "holds": Account(checked=["safe"]),

@@ -11,7 +11,8 @@ from kubeproof.conformance.run.details.apiserver import ApiServerDetails
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, ONE_WORKER
 
 API_SERVER = ApiServerDetails(None, None, 1, 0, 0, 0, 0, ["pods"], [], [], [], [], [], [], [])

@@ -16,7 +16,8 @@ from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 
 MANAGER = COMPONENTS["controller-manager"]
 

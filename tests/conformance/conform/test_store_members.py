@@ -31,7 +31,7 @@ from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.fault_commands import run_fault_command
 from kubeproof.conformance.run.interruption import Interrupted, interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories import run
 from kubeproof.impl.etcd.requests import DefragmentRequest, StatusRequest
 from kubeproof.impl.store import requests as etcd

@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.inputs.lines import conceal_words
 from kubeproof.conformance.failover.inputs.reading import KEYS, read_spec
 from kubeproof.conformance.report.screen import format_table
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover import files
 from tests.conformance.failover.clusters import check, check_spec, diagnose, format_results, make_workload, read, tolerate
 

@@ -12,7 +12,7 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover import files
 from tests.conformance.failover.clusters import diagnose
 from tests.conformance.failover.files import SECRET

@@ -20,7 +20,7 @@ from kubeproof.conformance.failover.leadership import simulate_overlaps
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.failover.bounds.test_bounds import list_excesses
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, check, format_results, make_zones, read, write

@@ -8,7 +8,8 @@ from kubeproof.conformance.failover.describing import format_description
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.skew import VERSION_SKEW, account_for_skew
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from tests.commands import run
 from tests.conformance.failover.clusters import BALANCER, MANAGER, SCHEDULER, check, check_spec, make_zones, read, write
 from tests.conformance.failover.files import TALOS

@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.inputs.steps import Action as Verb
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action, Machine, Roster
 from tests.conformance.failover.clusters import make_zones, read
 from tests.sampling import sample

@@ -19,7 +19,7 @@ from kubeproof.conformance.manifests.state import DEAD, NO_POD, NOWHERE, Host, H
 from kubeproof.conformance.manifests.tasks import Examiner
 from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import make_local_executor

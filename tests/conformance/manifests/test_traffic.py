@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.exploration import explore
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.manifests.traffic import find_hazards
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.incidents.shops import explored
 from tests.conformance.manifests.mechanisms import cron_job, explain, read, service, violated

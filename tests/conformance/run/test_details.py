@@ -30,6 +30,7 @@ from kubeproof.conformance.conform.reference import make_reference_command
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import check_operator
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
@@ -37,8 +38,9 @@ from kubeproof.conformance.run.details.kinds import KINDS, read_details
 from kubeproof.conformance.run.details.manifests import BaseDetails
 from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import Details, Result, Verdict
+from kubeproof.conformance.run.verdict import Verdict
 from tools import result_types, schemas
 
 ROOT = Path(__file__).parents[3]

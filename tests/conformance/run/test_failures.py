@@ -23,7 +23,7 @@ from kubeproof.conformance.run.failures import (
     list_failures,
     name_failure,
 )
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as searched
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan

@@ -16,7 +16,7 @@ from typing import BinaryIO
 import pytest
 
 from kubeproof.conformance.run.files import overwrite, write_atomically
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 pytestmark = pytest.mark.fast
 

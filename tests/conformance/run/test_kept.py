@@ -13,7 +13,8 @@ import pytest
 from kubeproof.conformance.failover.search import scheduling, sizing
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.kept import Entry
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from tests.commands import run
 
 EXAMPLES = unfinished.PACKAGE / "conformance/cli/examples"

@@ -17,7 +17,7 @@ from msgspec import Meta, Struct
 from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.timing import TIMEOUT_S, count_lines, expire_after
 
 pytestmark = pytest.mark.fast

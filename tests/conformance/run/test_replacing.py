@@ -18,7 +18,7 @@ from kubeproof.conformance.cli.command import list_inputs
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.run import output_kinds as kinds
 from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate, write_kubeconfig
 from tests.commands import run
 from tools.manual.commands import list_commands

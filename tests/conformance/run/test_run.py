@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from msgspec import Struct, json
 
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, Header, RunReader, RunWriter, write_run
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.trace import raft_events
 from tests.conformance.systems.raft.trace.samples import HEADER, ROOT, START, run_lines

@@ -14,7 +14,7 @@ from kubeproof.conformance.interactive.runs import open_run
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay, restore_path
 from kubeproof.conformance.scenarios.scenario import load

@@ -17,7 +17,8 @@ from kubeproof.conformance.explore.system import Model, Property
 from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import executed, explore, locating
 from kubeproof.conformance.scenarios.refine import Rejection
 from kubeproof.conformance.scenarios.scenario import Scenario, load

@@ -39,7 +39,8 @@ from kubeproof.conformance.run.details.exploration import ExplorationDetails, Re
 from kubeproof.conformance.run.details.proof import STOPS_WRITING, NamedHypothesis, ProofDetails
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load, load_in_default_release
 from kubeproof.conformance.workers.processes import make_local_executor

@@ -15,7 +15,7 @@ import kubeproof
 from benchmarks import trace_validation
 from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.conformance.validation.search import deciding

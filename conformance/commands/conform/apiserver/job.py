@@ -14,7 +14,7 @@ from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 
 
 def make_jobs(options: ApiServerOptions, _execution: Execution) -> list[Job]:

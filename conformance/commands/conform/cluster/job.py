@@ -15,7 +15,7 @@ from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 
 def make_jobs(

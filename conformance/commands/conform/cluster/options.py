@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Count, Options, Positive, Seconds
 from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 GENERATED = 20
 """The number of generated plans that a seed adds to the default run."""

@@ -27,7 +27,7 @@ from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import Result
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.workers.processes import Supervisors

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 
 NO_DRIVER = (
     "expected the command of a driver after --: a program that runs your elector, and prints LEADING and STOPPED; "

@@ -15,7 +15,7 @@ from kubeproof.conformance.run.configuration import read_pattern
 from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.impl.release import parse_version
 
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBE_PROXY, KUBELET
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.names import is_misspelling
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 WITHOUT_CHECK = ("single", "lease", "etcd-session")

@@ -56,7 +56,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, has_varia
 from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, SERVING, Source
 from kubeproof.conformance.failover.inputs.versions import Version, parse_version
 from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 PROCESSES = (ETCD, *SERVING, KUBELET)

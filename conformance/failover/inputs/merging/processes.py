@@ -36,7 +36,7 @@ from kubeproof.conformance.failover.inputs.readers.texts import Field, has_varia
 from kubeproof.conformance.failover.inputs.records import ELECTED, ETCD, Setting, Source
 from kubeproof.conformance.failover.inputs.versions import Version
 from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

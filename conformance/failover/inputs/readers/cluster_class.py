@@ -14,7 +14,7 @@ from kubeproof.conformance.failover.inputs.readers import cluster_api
 from kubeproof.conformance.failover.inputs.readers.facts import Facts
 from kubeproof.conformance.failover.inputs.readers.texts import Field, nest
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
 
 CLASS = "ClusterClass"

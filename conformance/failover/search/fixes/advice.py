@@ -30,7 +30,8 @@ from kubeproof.conformance.failover.search.running import Searcher, SearchResult
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE

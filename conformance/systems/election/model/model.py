@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Step, Symmetry, list_budget_names
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.model import properties
 from kubeproof.conformance.systems.election.model.candidate import (
     CANCELS,

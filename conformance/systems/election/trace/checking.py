@@ -17,7 +17,7 @@ from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
 from kubeproof.conformance.run.format import CheckedTrace, Recap, Recording, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.trace import causes, hazards
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace

@@ -20,7 +20,7 @@ import msgspec
 from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_request
 from kubeproof.conformance.systems.etcd.histories.operations import Request
 from kubeproof.conformance.systems.store.answers import recorded

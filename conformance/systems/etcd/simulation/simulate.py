@@ -16,9 +16,9 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
-from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.recording import Recording

@@ -13,7 +13,7 @@ import msgspec
 
 from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_range, convert_request, convert_response
 from kubeproof.conformance.systems.etcd.histories.operations import (
     COMPACTED,

@@ -11,7 +11,7 @@ from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.judge import require_new_store
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.report import read_report

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.format import Named, Rejected, TraceFinding
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import format_compared_value
 
 MODEL = "kubeproof's model of Kubernetes"

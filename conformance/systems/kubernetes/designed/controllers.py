@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designs.calls import ACCOUNTS
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.cloud import attach_detach

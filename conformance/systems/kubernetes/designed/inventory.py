@@ -10,7 +10,7 @@ from functools import cache
 from typing import Any
 
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designed.edits import format_path, rename
 from kubeproof.conformance.systems.kubernetes.designed.samples import ABSENT, ONLY, VALUES, Sample, Samples, identify
 from kubeproof.conformance.systems.kubernetes.designed.values import FieldValues, Slot, Value, find_comparisons

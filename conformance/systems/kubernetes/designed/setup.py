@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designed import sending
 from kubeproof.conformance.systems.kubernetes.designed.edits import put
 from kubeproof.conformance.systems.kubernetes.designed.samples import Sample, identify

@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designs.paths import Path, find_schema, follow_path, parse_path
 from kubeproof.conformance.systems.kubernetes.designs.run import RealVersion, Unknown
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource, qualify_resource

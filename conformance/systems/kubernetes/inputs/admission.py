@@ -15,7 +15,7 @@ from random import Random
 
 from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED

@@ -23,7 +23,7 @@ from kubeproof.conformance.run.machine import record_failed_read
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import fill_blanks
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities, list_version_options
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Unavailable, list_chart_folders

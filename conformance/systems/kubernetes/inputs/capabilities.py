@@ -18,7 +18,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import record_fault
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION, read_files
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import blame_program
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed

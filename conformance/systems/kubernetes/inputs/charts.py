@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import may_be_committed
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import rank_version, satisfies
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART

@@ -23,7 +23,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import MachineFault
 from kubeproof.conformance.run.outputs import is_output, is_scratch, list_below, make_scratch_folder
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import blame_program, confirm_run, report_fault
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.git_filters import POINTER_SIZES, locate_lfs_object

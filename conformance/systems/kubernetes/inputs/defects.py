@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 from zlib import crc32
 
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import PLACEHOLDER
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found

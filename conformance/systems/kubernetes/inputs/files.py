@@ -15,9 +15,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.english import LONGEST_TEXT
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.verdict import LONGEST_TEXT, InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

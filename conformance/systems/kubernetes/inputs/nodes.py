@@ -15,7 +15,7 @@ from math import ceil
 from typing import NamedTuple
 
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers

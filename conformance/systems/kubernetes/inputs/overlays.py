@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable, report_failed_download
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Printed, read_documents, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.files import KUSTOMIZATIONS, get_list, get_mapping, list_mappings, list_texts

@@ -22,7 +22,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import MachineFault
 from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import assignments
 from kubeproof.conformance.systems.kubernetes.inputs.assignments import Assignment
 from kubeproof.conformance.systems.kubernetes.inputs.build_errors import (

@@ -9,7 +9,7 @@ from contextlib import suppress
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.releases import GivenRelease, ReleaseChoice, choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
 
 MIRROR = "kubernetes.io/config.mirror"

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.remote.isolation import (
     NO_WAY_OUT,
     make_proxy_variables,

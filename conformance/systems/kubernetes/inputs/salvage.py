@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import TEMPLATE, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, unpack_objects
 

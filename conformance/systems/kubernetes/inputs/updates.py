@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer

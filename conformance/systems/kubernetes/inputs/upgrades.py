@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import ASKS, list_custom_kinds
 from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import read_chart_files
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders, list_missing

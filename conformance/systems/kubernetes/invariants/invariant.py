@@ -10,8 +10,9 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Any
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (

@@ -16,9 +16,8 @@ from itertools import groupby
 from math import nan
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.english import join_with_and, shortened
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     OBJECT,

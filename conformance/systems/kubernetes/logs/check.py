@@ -21,8 +21,8 @@ from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_ahead
 from kubeproof.conformance.run.progress import restore_progress, show_progress
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unread import get_unread_keys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.absences import find_absences
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, cast
 from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, Link, LogOptions, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import align_to_lines
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.folders import find_root, is_folder
 from kubeproof.conformance.run.format import Incomplete, Link, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import align_to_lines
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Splitter
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind

@@ -15,12 +15,11 @@ from msgspec import UNSET
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.check import CheckDetails, Incident, LeaseHolder
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.english import format_count, shortened
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, Recap, TraceFinding, cite_finding, name_profile
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.names import JOINED, join_names
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import FORMER_LEADER, add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding

@@ -19,7 +19,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT, Processes, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

@@ -21,9 +21,9 @@ from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease, choose_release
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
-from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated

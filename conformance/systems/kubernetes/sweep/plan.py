@@ -9,8 +9,8 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.run.failures import SWEEP
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.simulation import ALL_FAULTS, require_between
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX, TOPOLOGIES
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS, STORY

@@ -31,7 +31,7 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import is_dry_run
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import parse_target

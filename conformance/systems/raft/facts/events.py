@@ -13,8 +13,8 @@ from typing import Any
 
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts import lines
 from kubeproof.conformance.systems.raft.facts.reader import FactReader, read_unwrapped
 from kubeproof.conformance.systems.raft.facts.sentences import describe_fact

@@ -16,8 +16,8 @@ from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import list_unwrappings, parse_leading_object
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Version
 from kubeproof.conformance.systems.raft.signatures import FACT_SIGNATURE, is_raft_facts_line
 

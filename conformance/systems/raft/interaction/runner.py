@@ -15,11 +15,12 @@ from collections.abc import Callable, Iterator
 from types import TracebackType
 
 from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.details.base import Details
 from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.files import read_small, write_atomically
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Details, InvalidInput, Result
+from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS, InteractionSuite
 from kubeproof.conformance.systems.raft.interaction.confchange_suite import ConfChangeSuite

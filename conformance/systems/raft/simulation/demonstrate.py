@@ -12,8 +12,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder
 from kubeproof.conformance.systems.raft.simulation.recording import Recording

@@ -14,7 +14,7 @@ import msgspec
 
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS, draw_settings, find_changed_options
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, collect_needed_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS

@@ -16,8 +16,8 @@ import msgspec
 
 from kubeproof.conformance.run.acceptance import is_accepting
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.format import Rejected, TraceFinding
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.convert import (
     NotBytes,

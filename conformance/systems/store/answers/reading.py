@@ -22,7 +22,7 @@ import msgspec
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.store.answers.recorded import AnyExchange, Case, FirstLine, Recording, Step
 from kubeproof.impl.store import Version
 

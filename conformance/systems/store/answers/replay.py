@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import TypeGuard
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.store.answers.convert import (
     NotBytes,
     convert_any_request,

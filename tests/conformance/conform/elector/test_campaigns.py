@@ -15,7 +15,8 @@ from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.election.trace.causes import CAUSES
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES
 from kubeproof.conformance.systems.election.trace.events import Pings, Timers

@@ -12,7 +12,8 @@ from kubeproof.conformance.conform.real.coordinated.recipes import RECIPES
 from kubeproof.conformance.conform.real.counterexample import read_counterexample
 from kubeproof.conformance.conform.real.replay import RealCluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.coordinated.properties import HAZARDS
 from tests import commands
 from tests.conformance.conform.real.runs import write_run

@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.real.attempt import find_obstacle
 from kubeproof.conformance.conform.real.counterexample import read_counterexample
 from kubeproof.conformance.conform.real.replay import RealCluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.conform.real.runs import find_lines, find_overcommitment, write_run
 
 

@@ -7,7 +7,7 @@ from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.conform.real.counterexample import read_counterexample
 from kubeproof.conformance.conform.real.lasting import explain_untimed
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.conform.real.runs import find_lines, find_overcommitment, write_run
 from tests.conformance.failover.search.files import (
     describe_plane,

@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.bounds.outages import bound_failure
 from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover.bounds.test_bounds import generate_cluster, list_excesses
 from tests.conformance.failover.clusters import BALANCER, KEEPING, change, check, check_spec, format_results, make_zones, read
 from tests.sampling import sample

@@ -12,7 +12,7 @@ from kubeproof.conformance.failover.inputs.periods import find_longest
 from kubeproof.conformance.failover.simulation.plane import Goal
 from kubeproof.conformance.failover.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover.bounds.test_bounds import generate_cluster, generate_story, list_excesses
 from tests.conformance.failover.clusters import MANAGER, check, format_results, make_zones, read
 from tests.sampling import sample

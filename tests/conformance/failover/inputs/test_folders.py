@@ -13,7 +13,7 @@ from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.inputs.records import ETCD, KUBELET
 from kubeproof.conformance.failover.search.reading import read_cluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover.clusters import make_workload
 from tests.conformance.failover.files import K3S, SECRET, ZONES
 

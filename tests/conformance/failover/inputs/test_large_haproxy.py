@@ -7,7 +7,7 @@ from kubeproof.conformance.failover.inputs.readers.haproxy import MAX_CHARACTERS
 from kubeproof.conformance.failover.inputs.readers.haproxy_sections import MAX_INHERITED
 from kubeproof.conformance.failover.inputs.readers.texts import Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover.files import HAPROXY
 from tests.timing import count_lines
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from tests.conformance.failover import files
 from tests.conformance.failover.clusters import check_spec, format_results, make_workload

@@ -10,7 +10,7 @@ from kubeproof.conformance.failover.inputs.faults import list_steps
 from kubeproof.conformance.failover.inputs.procedures import load_shipped
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests import commands
 from tests.conformance.failover.clusters import (
     BALANCER,

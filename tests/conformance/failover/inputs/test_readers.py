@@ -18,7 +18,7 @@ from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, SERVIN
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.record.etcd.server import find_free_ports, run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.failover import files
 from tests.conformance.failover.clusters import MANAGER, check_spec, make_workload

@@ -10,7 +10,7 @@ from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from tests.conformance.failover.clusters import MANAGER, SCHEDULER, read
 
 KUBEADM = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "controlPlaneEndpoint": "api:6443"}

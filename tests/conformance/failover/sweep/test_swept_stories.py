@@ -2,7 +2,8 @@
 
 import pytest
 
-from kubeproof.conformance.run.verdict import InvalidInput, Verdict
+from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.verdict import Verdict
 from tests import commands
 from tests.conformance.failover.sweep.sweeping import format_text, list_hazards, make_workload
 from tests.sampling import sample_first

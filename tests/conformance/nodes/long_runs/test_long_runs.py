@@ -27,8 +27,8 @@ from kubeproof.conformance.nodes.node import Entry, Event, Observed, Progress, R
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP
 from kubeproof.conformance.nodes.protocol import Message, Option, Result
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import InvalidInput
 
 Edit = Callable[[Event | Message, Outcome], Outcome]
 

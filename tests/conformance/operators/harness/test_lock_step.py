@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, 
 from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key, Record
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.server import Origin
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.client.requests import create
 from tests.conformance.operators.harness.widgets import (
     COMMAND,

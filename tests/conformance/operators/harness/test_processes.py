@@ -14,7 +14,7 @@ import pytest
 from kubeproof.conformance.operators.harness import idleness, supervisor
 from kubeproof.conformance.operators.harness.environment import prepare_launch
 from kubeproof.conformance.operators.harness.pod import Host
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate
 from tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
 from tests.timing import wait_until

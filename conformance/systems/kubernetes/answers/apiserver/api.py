@@ -20,11 +20,11 @@ from typing import Any, NamedTuple
 
 from msgspec import UNSET, Struct, UnsetType, field, structs
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.features import Feature, Support
 from kubeproof.conformance.run.format import CannotBeJudged, Conclusion
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import PATTERNS, VersionBetween
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.interference import ROOT_CA

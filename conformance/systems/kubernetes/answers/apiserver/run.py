@@ -21,11 +21,12 @@ import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.format import CannotBeJudged, Conclusion, Named, Rejected, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.hidden_values import ComparisonWithOmissions, HiddenValues

@@ -15,11 +15,11 @@ from typing import NamedTuple
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.features import Feature, Support, merge_features
 from kubeproof.conformance.run.format import Conclusion
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import PREREQUISITES, ApiChecker, ApiHeader, Exchange, Script
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Cause
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, RankedMismatch

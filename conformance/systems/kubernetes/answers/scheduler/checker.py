@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import KINDS_BY_RESOURCE, Cluster, read

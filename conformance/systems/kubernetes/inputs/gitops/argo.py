@@ -25,7 +25,7 @@ from msgspec import Struct
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Incomplete, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files

@@ -32,7 +32,7 @@ from typing import Literal
 from msgspec import Struct
 
 from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer

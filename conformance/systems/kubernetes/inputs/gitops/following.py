@@ -21,7 +21,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete, Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout, name_repository

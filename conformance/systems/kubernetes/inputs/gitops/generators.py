@@ -18,7 +18,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine, report_fault
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files

@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applications import HELMFILE, Application, read_tree
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal

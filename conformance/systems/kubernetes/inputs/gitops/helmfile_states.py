@@ -18,7 +18,7 @@ from urllib.parse import parse_qsl
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.blanks import PLACEHOLDER
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal

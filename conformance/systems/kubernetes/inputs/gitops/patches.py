@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest, get_mapping

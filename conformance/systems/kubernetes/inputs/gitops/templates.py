@@ -14,7 +14,7 @@ from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.build_errors import name_versions
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents

@@ -11,12 +11,13 @@ from itertools import chain
 from pathlib import Path
 
 from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.folders import is_folder
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Content, Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER

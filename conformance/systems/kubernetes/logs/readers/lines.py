@@ -18,8 +18,8 @@ from msgspec import Raw
 from kubeproof.conformance.run.event_lines import Sieve, find_wrapped_event
 from kubeproof.conformance.run.log_lines import decode_object, list_unwrappings
 from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.signatures import Signature
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 

@@ -13,7 +13,7 @@ from typing import Any
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import count_newlines, is_regular_file, read_chunks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import open_source, show_line
 

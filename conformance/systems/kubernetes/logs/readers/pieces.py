@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.ndjson import BLOCK_BYTES
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 PIECE_BYTES = 8 << 20
 """It is not above MAX_LINE_BYTES, so that no range has a line that is too long."""

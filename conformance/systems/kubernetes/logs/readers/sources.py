@@ -23,9 +23,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
 from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
 from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
 from kubeproof.conformance.run.unread import Shape, get_unread_keys
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_export
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, SortedFacts

@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES, count_newlines
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 
 _FIRST_KEY = re.compile(rb"(?:(?:---|#[^\r\n]*)?\r?\n)*(?:- )?\w+:\s")
 _ID = re.compile(rb"^[ -]{0,4}auditID: ", re.MULTILINE)

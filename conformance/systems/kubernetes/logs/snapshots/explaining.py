@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
+from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.explain.accounts import WriteAccount
 from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes

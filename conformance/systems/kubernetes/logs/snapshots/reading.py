@@ -16,7 +16,7 @@ import msgspec
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import join_chunks
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.explain.calls import read_revision
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, note_stored

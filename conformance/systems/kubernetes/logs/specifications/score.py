@@ -11,11 +11,10 @@ from kubeproof.conformance.run.acceptance import is_accepting
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.english import format_count, shortened
 from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.format import CheckedTrace, Claim, Recap, TraceFinding
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources

@@ -15,8 +15,8 @@ import msgspec
 
 from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
-from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import STORED_SUBRESOURCES
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.details.story import ObjectStory, StoryStep
 from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import open_source

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, cast
 
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.election.coordinated_time import GATE as COORDINATED
 from kubeproof.impl.release import Behaviour, Release
 

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Sent
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import batches, classes, larger_sizes, scopes, shortcuts, urgency

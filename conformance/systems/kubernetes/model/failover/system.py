@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, cast
 from kubeproof.conformance.explore.system import EndStep, Event, Message, Model, Step, System
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as of_faults
 from kubeproof.conformance.systems.kubernetes.model.failover import larger_sizes, limits

@@ -14,7 +14,7 @@ from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.own_design import import_design
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.systems.kubernetes.designed import deepening

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.proofs.custom_file import import_declaration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designed.samples import identify, read_samples
 from kubeproof.conformance.systems.kubernetes.designed.users import Users
 from kubeproof.conformance.systems.kubernetes.designs.mapping import DesignMapping

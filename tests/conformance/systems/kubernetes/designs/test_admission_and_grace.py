@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.operators.design import DesignOracle
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.designs.exchanges import OPERATOR_SENDER, Served, read_run
 from kubeproof.conformance.systems.kubernetes.designs.run import Sender
 from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer

@@ -12,7 +12,7 @@ import yaml
 
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_awaited, read_annotations

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 

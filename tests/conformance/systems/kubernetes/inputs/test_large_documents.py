@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs import documents
 
 FILLER = "x" * documents.LARGE_DOCUMENT_BYTES

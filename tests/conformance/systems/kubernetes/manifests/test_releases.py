@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests

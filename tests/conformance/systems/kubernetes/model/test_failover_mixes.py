@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, REPLICA

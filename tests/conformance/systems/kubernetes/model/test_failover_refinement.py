@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.explore.explorer import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import components, model
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Sight

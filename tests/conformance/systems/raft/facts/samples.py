@@ -9,7 +9,7 @@ from msgspec import json
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.raft.facts.judge import judge
 
 Fact = dict[str, Any]

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests

@@ -15,7 +15,7 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.manifests.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import choose_version
 from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
