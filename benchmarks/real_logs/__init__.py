@@ -2,9 +2,7 @@
 
 Nothing in these logs is edited. So a violation is a mistake of the reference or of a rule, unless it is a bug of Kubernetes.
 
-- cluster.py runs etcd, kube-apiserver, kube-controller-manager and kube-scheduler from the PATH, with the reference's kubelets.
-- plans.py runs the generated plans of `kubeproof conform` side by side, with the unusual but legal objects of unusual.yaml.
-- recording.py saves the audit log and three snapshots.
+- recording.py runs generated plans on the real programs (tools/real_cluster), and saves the audit log and three snapshots.
 - alarms.py checks the log: whole, with a snapshot, and in the parts and at the audit levels that cuts.py draws. Each
   form is also checked with `--spec all`.
 

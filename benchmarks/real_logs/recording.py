@@ -20,8 +20,6 @@ from itertools import cycle, islice
 from pathlib import Path
 from random import Random
 
-from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
-from benchmarks.real_logs.plans import ObjectCache, RunningPlan
 from kubeproof.conformance.conform.generated.grammar import Family
 from kubeproof.conformance.conform.generated.plan import NODE_LABELS
 from kubeproof.conformance.conform.real.client import API_SERVER
@@ -29,6 +27,8 @@ from kubeproof.conformance.conform.real.control_plane import require_executables
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
+from tools.real_cluster.cluster import NODE_NAMES, TURN_S, RealCluster
+from tools.real_cluster.plans import ObjectCache, RunningPlan
 
 SNAPSHOTS = ("start.txt", "middle.txt", "end.txt")
 SUMMARY = "recording.json"

@@ -8,7 +8,6 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from benchmarks.real_logs.cluster import TURN_S, RealCluster
 from benchmarks.real_states.plans import NAME, ZONES, Plan
 from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.control_plane import Process
@@ -19,6 +18,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import LEASES, NAMESPACES, NODES, PODS, SERVICE_ACCOUNTS, Object
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from tools.real_cluster.cluster import TURN_S, RealCluster
 
 RESOURCES = {
     "Pod": PODS,

@@ -19,8 +19,8 @@ To get the PROGRAMS, make a Go module that requires k8s.io/kubernetes v1.36.3 an
 it four main packages, each in a folder with the name of its program:
 
 - `kube-controller-manager` and `kube-scheduler` have the main file of that folder of upstream's cmd/. They must also call
-  `os.Exit` on SIGUSR1, as cloud/manager/main.go does.
-- `cloud-controller-manager` has the files of cloud/manager/.
+  `os.Exit` on SIGUSR1, as tools/real_cluster/cloud_manager/main.go does.
+- `cloud-controller-manager` has the files of tools/real_cluster/cloud_manager/.
 - `scheduler-decisions` has the Go files of tests/impl/scheduler/original/, and its releases/1.36.go.
 
 Build them with `-mod=mod -cover -covermode=atomic`, and with `./...` and the lines of packages.txt in `-coverpkg`. With

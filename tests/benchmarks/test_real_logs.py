@@ -6,11 +6,11 @@ import shutil
 import pytest
 
 from benchmarks.real_logs.alarms import check_recording
-from benchmarks.real_logs.plans import crashes_manager, load_unusual_families
 from benchmarks.real_logs.recording import record
 from kubeproof.conformance.conform.generated.grammar import build_strategy
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.run.verdict import Verdict
+from tools.real_cluster.plans import crashes_manager, load_unusual_families
 
 
 def test_all_moves_have_their_parts():

@@ -9,7 +9,6 @@ from threading import Event
 import pytest
 import yaml
 
-from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
 from kubeproof.conformance.record.etcd.server import read_etcd_version
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY
@@ -20,6 +19,7 @@ from tests.blocks import ROOT, read_block
 from tests.guides.terminal import Terminal, add_options, fill_in, needs
 from tests.packaging.repositories import BLOCKS_DRAINS
 from tests.timing import wait_until
+from tools.real_cluster.cluster import RealCluster
 
 pytestmark = [
     pytest.mark.long,

@@ -6,12 +6,12 @@ from tempfile import TemporaryDirectory
 
 import click
 
-from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from tools import audit_logs
 from tools.audit_logs.cloud import ManagedCloud
 from tools.audit_logs.recorder import Recorder
 from tools.audit_logs.scenario import list_names, load_scenario, make_policy
+from tools.real_cluster.cluster import RealCluster
 
 
 @click.command(help=audit_logs.__doc__)

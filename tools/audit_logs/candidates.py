@@ -19,7 +19,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
 
-from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK
@@ -31,6 +30,7 @@ from kubeproof.impl.client.requests import LEASES, Object, create, delete_by_nam
 from kubeproof.impl.control_plane.names import SCHEDULER
 from tools.audit_logs.election import RENEWALS_S, wait_for_holder
 from tools.audit_logs.relay import StoreRelay
+from tools.real_cluster.cluster import RealCluster
 
 CONTROLLER = "leader-election-controller"
 POLICIES = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"

@@ -1,4 +1,4 @@
-"""The simulated cloud with a real cloud-controller-manager, built from benchmarks/upstream_coverage/cloud/manager/."""
+"""The simulated cloud with a real cloud-controller-manager, built from tools/real_cluster/cloud_manager/."""
 
 from __future__ import annotations
 
@@ -6,12 +6,11 @@ from contextlib import ExitStack
 from functools import cached_property
 from threading import Thread
 
-from benchmarks.real_logs.cluster import RealCluster
-from benchmarks.upstream_coverage.cloud.cluster import MANAGER_FLAGS
-from benchmarks.upstream_coverage.cloud.server import CloudServer
 from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, set_cloud
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.cloud import USER_AGENT
+from tools.real_cluster.cloud_server import MANAGER_FLAGS, CloudServer
+from tools.real_cluster.cluster import RealCluster
 
 
 class ManagedCloud:

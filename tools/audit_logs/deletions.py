@@ -14,8 +14,8 @@ from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from benchmarks.real_logs.cluster import NODE_NAMES, RealCluster
 from kubeproof.impl.client.requests import Object
+from tools.real_cluster.cluster import NODE_NAMES, RealCluster
 
 POLICY = """\
 apiVersion: audit.k8s.io/v1

@@ -11,9 +11,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.impl.client.requests import LEASES, get
+from tools.real_cluster.cluster import RealCluster
 
 LEASE = "contested"
 PATH = LEASES.path("kube-system", LEASE)

@@ -12,11 +12,11 @@ from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from benchmarks.real_logs.cluster import RealCluster
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.impl.client.requests import LEASES, PODS, create
 from kubeproof.impl.control_plane.names import SCHEDULER
 from tools.audit_logs.election import RENEWALS_S, wait_for_holder
+from tools.real_cluster.cluster import RealCluster
 
 NAMESPACE = "default"
 FLAGS = {"leader-elect-resource-namespace": NAMESPACE}

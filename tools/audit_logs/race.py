@@ -12,12 +12,12 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from benchmarks.real_logs.plans import PlanNamespace
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import Object, create, delete_by_name
 from tools.audit_logs.scenario import Delay, Held, Race
+from tools.real_cluster.plans import PlanNamespace
 
 WEBHOOKS = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 NAME = "silent"

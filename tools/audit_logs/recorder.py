@@ -12,8 +12,6 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from benchmarks.real_logs.cluster import NODE_NAMES, TURN_S, RealCluster
-from benchmarks.real_logs.plans import ObjectCache, PlanNamespace
 from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real.heartbeats import NAMESPACE as NODE_LEASES
 from kubeproof.conformance.operators.harness.inputs import Step
@@ -25,6 +23,8 @@ from kubeproof.impl.client.requests import NAMESPACES, PERSISTENT_VOLUMES, delet
 from tools.audit_logs.cloud import ManagedCloud
 from tools.audit_logs.race import run_delay, run_race
 from tools.audit_logs.scenario import CloudChange, Delay, Race, Scenario, Silence
+from tools.real_cluster.cluster import NODE_NAMES, TURN_S, RealCluster
+from tools.real_cluster.plans import ObjectCache, PlanNamespace
 
 REST_S = 2.5
 """The Job controller collects events for a second, and a container that ends works for another."""

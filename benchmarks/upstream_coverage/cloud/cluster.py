@@ -7,7 +7,6 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from threading import Thread
 
-from benchmarks.upstream_coverage.cloud.server import CloudServer
 from benchmarks.upstream_coverage.counters import SAVE
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
 from kubeproof.conformance.conform.real.waiting import wait_for
@@ -24,19 +23,12 @@ from kubeproof.impl.client.requests import NAMESPACES, NODES, SERVICES, Object
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
+from tools.real_cluster.cloud_server import MANAGER_FLAGS, CloudServer
 
 NAMESPACE = "demo"
 PATHS = {"Node": NODES.path(""), "Service": SERVICES.path(NAMESPACE)}
 QUIET_S = 3
 """This is longer than each period of the manager."""
-MANAGER_FLAGS = {
-    "cloud-provider": "demo",
-    "allocate-node-cidrs": "true",
-    "cluster-cidr": checker.RECORDED_WITH.cluster_cidr,
-    "route-reconciliation-period": "2s",
-    "node-status-update-frequency": "2s",
-    "node-monitor-period": "1s",
-}
 LIFECYCLE_FLAGS = {
     "controllers": "node-lifecycle-controller",
     "node-monitor-period": "500ms",

@@ -13,9 +13,9 @@ from typing import Any
 
 from benchmarks.exiting import run_and_exit
 from benchmarks.upstream_coverage.cloud.cluster import CloudCluster
-from benchmarks.upstream_coverage.cloud.server import Call
 from kubeproof.impl.cloud.calls import EnsureLoadBalancer
 from kubeproof.impl.cloud.cloud import Refusal
+from tools.real_cluster.cloud_server import Call
 
 RESYNCS_S = 125
 """The manager resyncs Services every 30 s, and nodes every 100 s."""

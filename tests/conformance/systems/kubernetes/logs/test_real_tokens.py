@@ -6,12 +6,12 @@ from contextlib import ExitStack
 import pytest
 
 import kubeproof
-from benchmarks.real_logs import cluster as real
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import TOLERATED
 from kubeproof.conformance.systems.kubernetes.rules.ownership import SUCCESSOR_LOSES_TOKEN
 from kubeproof.impl.client.requests import SECRETS, SERVICE_ACCOUNTS, create, delete_by_name, get
 from kubeproof.impl.controllers.tokens import NAME, TYPE
 from tests.timing import wait_until
+from tools.real_cluster import cluster as real
 
 PROGRAMS = "etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"
 pytestmark = [

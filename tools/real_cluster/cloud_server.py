@@ -1,4 +1,4 @@
-"""Serves the simulated cloud to the provider of manager/, on loopback."""
+"""Serves the simulated cloud to the provider of cloud_manager/, on loopback."""
 
 from __future__ import annotations
 
@@ -10,10 +10,19 @@ from threading import Lock
 from typing import Any, get_args
 
 from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.systems.kubernetes.answers.controllers import checker
 from kubeproof.impl.cloud import Cloud, calls
 from kubeproof.impl.cloud.cloud import Refusal
 from kubeproof.impl.cloud.resources import Balancer, Instance
 
+MANAGER_FLAGS = {
+    "cloud-provider": "demo",
+    "allocate-node-cidrs": "true",
+    "cluster-cidr": checker.RECORDED_WITH.cluster_cidr,
+    "route-reconciliation-period": "2s",
+    "node-status-update-frequency": "2s",
+    "node-monitor-period": "1s",
+}
 Call = calls.Read | calls.Change
 CALLS = {f"/{kind.__name__}": kind for kind in (*get_args(Call), calls.InstanceExists, calls.InstanceShutdown)}
 

@@ -16,7 +16,6 @@ from pathlib import Path
 
 import urllib3
 
-from benchmarks.real_logs.connection import Connection
 from kubeproof.conformance.conform.real.client import API_SERVER
 from kubeproof.conformance.conform.real.control_plane import (
     ETCD,
@@ -39,6 +38,7 @@ from kubeproof.impl.client.requests import NODES, SERVICE_ACCOUNTS, delete_by_na
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.node import Kubelet, Machine
 from kubeproof.impl.node.stand_in import StandIn
+from tools.real_cluster.connection import Connection
 
 NODE_NAMES = tuple(f"node-{number}" for number in range(1, 7))
 TURN_S = 0.1

@@ -13,7 +13,6 @@ from typing import cast
 
 import msgspec
 
-from benchmarks.real_logs.cluster import NODE_NAMES, RealCluster
 from kubeproof.conformance.conform.generated.grammar import Family, load_families, read_grammar
 from kubeproof.conformance.conform.generated.moves import Move, MoveChooser, make_step
 from kubeproof.conformance.operators.harness.cluster import Cluster
@@ -25,6 +24,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.informer import Informer
 from kubeproof.impl.client.requests import Object
+from tools.real_cluster.cluster import NODE_NAMES, RealCluster
 
 NODE_MOVES = 0.2
 """The share of the moves of nodes that are taken. All of them together would leave no node on which a pod can run."""
