@@ -10,12 +10,12 @@ from typing import NamedTuple
 
 import pytest
 
+from kubeproof.conformance.conform.cluster.comparison.controllers import SUBJECTS
 from kubeproof.conformance.conform.cluster.survey import load_probes
+from kubeproof.conformance.conform.cluster.trace import actors
 from kubeproof.conformance.conform.generated.grammar import load_families
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY, list_rules_without_row
 from kubeproof.conformance.systems.kubernetes.rules.authority import WRITABLE
-from kubeproof.conformance.systems.kubernetes.whole import actors
-from kubeproof.conformance.systems.kubernetes.whole.controllers import SUBJECTS
 from kubeproof.impl.control_plane.names import ACCOUNTS, ALL_ACCOUNTS
 from kubeproof.impl.controllers import all_controllers
 
@@ -57,11 +57,13 @@ TABLES = {
         list_accounts(name for family in load_families().values() for name in (*family.replaces, *family.needs)),
         {TOKENS: "only a written plan tests it"},
     ),
-    f"{KUBERNETES}/whole/controllers.py": Table(
+    "conformance/conform/cluster/comparison/controllers.py": Table(
         {subject.actor for subject in SUBJECTS},
         UNTESTED_IN_CLUSTERS | {NAMESPACES: "actors.py decides without a sync", QUOTAS: "reference.py compares its amounts"},
     ),
-    f"{KUBERNETES}/whole/actors.py": Table(list_attributed(), UNTESTED_IN_CLUSTERS | {QUOTAS: "it creates and deletes nothing"}),
+    "conformance/conform/cluster/trace/actors.py": Table(
+        list_attributed(), UNTESTED_IN_CLUSTERS | {QUOTAS: "it creates and deletes nothing"}
+    ),
     "conformance/conform/cluster/survey.yaml": Table(list_accounts(load_probes()), UNTESTED_IN_CLUSTERS),
 }
 

@@ -21,13 +21,17 @@ from benchmarks.plan_choice.dependents import Passage, State
 from benchmarks.plan_choice.mistakes import Examiner
 from benchmarks.plan_choice.situations import list_situations
 from kubeproof.conformance.conform.cluster.api import KINDS
+from kubeproof.conformance.conform.cluster.checker.rests import CONVERGED_RULES
+from kubeproof.conformance.conform.cluster.checker.results import CHECKER
+from kubeproof.conformance.conform.cluster.comparison import reference
+from kubeproof.conformance.conform.cluster.comparison.controllers import SUBJECTS
+from kubeproof.conformance.conform.cluster.comparison.pending import compare_pending
 from kubeproof.conformance.conform.cluster.isolation import find_obstacle
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.survey import load_probes
+from kubeproof.conformance.conform.cluster.trace.completion import Fields
 from kubeproof.conformance.conform.generated.grammar import Family, load_families, read_grammar
 from kubeproof.conformance.conform.generated.moves import MoveChooser
-from kubeproof.conformance.conform.whole.rests import CONVERGED_RULES
-from kubeproof.conformance.conform.whole.results import CHECKER
 from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
 from kubeproof.conformance.operators.harness.inputs import Operator, Step
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
@@ -37,10 +41,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_d
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
-from kubeproof.conformance.systems.kubernetes.whole import reference
-from kubeproof.conformance.systems.kubernetes.whole.completion import Fields
-from kubeproof.conformance.systems.kubernetes.whole.controllers import SUBJECTS
-from kubeproof.conformance.systems.kubernetes.whole.pending import compare_pending
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client import workers
 from kubeproof.impl.control_plane.names import ACCOUNTS

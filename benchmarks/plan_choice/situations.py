@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from itertools import product
 
 from benchmarks.plan_choice.dependents import OF_DEPENDENTS, Passage, State
+from kubeproof.conformance.conform.cluster.comparison.pending import OF_PLACEMENT, RESOURCES, decide
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -27,7 +28,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     node_of,
     uid,
 )
-from kubeproof.conformance.systems.kubernetes.whole.pending import OF_PLACEMENT, RESOURCES, decide
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 LACK = re.compile(r"(?:Insufficient|Too many) (\S+)[,.] ")

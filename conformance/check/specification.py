@@ -108,7 +108,7 @@ def check_against(
             return traces.check([stack.enter_context(open_specification(each, without)) for each in traces.specifications])
 
     def check_design(inputs: RecognisedInputs) -> CheckedTrace:
-        from kubeproof.conformance.systems.kubernetes.designs.logs import check_against_design
+        from kubeproof.conformance.designs.checker.logs import check_against_design
 
         with apply_limits(limits), import_declaration(name) as found:
             if not isinstance(found, DesignFile):

@@ -18,13 +18,13 @@ from kubeproof.conformance.conform.cluster import (
     steps,
     survey,
 )
+from kubeproof.conformance.conform.cluster.checker import replay
 from kubeproof.conformance.conform.cluster.shrinking import BUDGET_S
 from kubeproof.conformance.conform.corpus import stage
 from kubeproof.conformance.conform.corpus.trial import REPETITIONS
 from kubeproof.conformance.conform.elector import driver, pings, scene
 from kubeproof.conformance.conform.generated import excusing, shrinking, trial
 from kubeproof.conformance.conform.store import concurrency, leases, progress
-from kubeproof.conformance.conform.whole import replay
 from kubeproof.conformance.operators.limits import HarnessLimit
 from kubeproof.conformance.record.etcd import load
 from kubeproof.conformance.record.kubernetes import retries

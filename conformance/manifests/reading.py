@@ -36,6 +36,7 @@ from kubeproof.conformance.manifests.cluster.needs import validate_needs
 from kubeproof.conformance.manifests.ledger import record, record_values
 from kubeproof.conformance.manifests.left_out import describe, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.problem import Change
+from kubeproof.conformance.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.manifests.replacements import replace_by_hand, require_accepted
 from kubeproof.conformance.manifests.review import Review, review
 from kubeproof.conformance.manifests.risks import Effect, Risk
@@ -74,7 +75,6 @@ from kubeproof.conformance.systems.kubernetes.invariants.static import (
     list_resources,
     read_as_written,
 )
-from kubeproof.conformance.systems.kubernetes.manifests.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 NAMED_MAX = 5

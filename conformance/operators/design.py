@@ -2,7 +2,7 @@
 
 A test has every write of the cluster with its request, so only the design itself can leave something unknown. A write that no
 decision explains fails its test like a violated rule of Kubernetes. So does a goal that is false when a step has converged,
-unless the design declares it as a hazard and a fault explains it. The checker is in systems/kubernetes/designs/.
+unless the design declares it as a hazard and a fault explains it. The checker is in designs/checker/.
 """
 
 from __future__ import annotations
@@ -11,6 +11,25 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from pathlib import Path
 
+from kubeproof.conformance.designs.checker import wording
+from kubeproof.conformance.designs.checker.causes import make_excuse
+from kubeproof.conformance.designs.checker.checker import DesignChecker
+from kubeproof.conformance.designs.checker.exchanges import OPERATOR_SENDER, read_call
+from kubeproof.conformance.designs.checker.mapping import normalize_resource
+from kubeproof.conformance.designs.checker.preconditions import read_request
+from kubeproof.conformance.designs.checker.run import (
+    Call,
+    Event,
+    Period,
+    Request,
+    Rest,
+    Sender,
+    Traffic,
+    UndeclaredWrites,
+    list_writes,
+)
+from kubeproof.conformance.designs.checker.tally import Remark, Tally, Violation
+from kubeproof.conformance.designs.checker.watches import describe_watches, list_missing_watches
 from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault
 from kubeproof.conformance.operators.harness.record import (
     OPERATOR,
@@ -29,25 +48,6 @@ from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Excuse, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.designs import wording
-from kubeproof.conformance.systems.kubernetes.designs.causes import make_excuse
-from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker
-from kubeproof.conformance.systems.kubernetes.designs.exchanges import OPERATOR_SENDER, read_call
-from kubeproof.conformance.systems.kubernetes.designs.mapping import normalize_resource
-from kubeproof.conformance.systems.kubernetes.designs.preconditions import read_request
-from kubeproof.conformance.systems.kubernetes.designs.run import (
-    Call,
-    Event,
-    Period,
-    Request,
-    Rest,
-    Sender,
-    Traffic,
-    UndeclaredWrites,
-    list_writes,
-)
-from kubeproof.conformance.systems.kubernetes.designs.tally import Remark, Tally, Violation
-from kubeproof.conformance.systems.kubernetes.designs.watches import describe_watches, list_missing_watches
 from kubeproof.conformance.systems.kubernetes.logs.facts.owners import COLLECTOR
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor

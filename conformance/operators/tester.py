@@ -27,10 +27,10 @@ from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
 if TYPE_CHECKING:
+    from kubeproof.conformance.designs.checker.tally import Tally
     from kubeproof.conformance.operators.design import DesignOracle
     from kubeproof.conformance.operators.harness.preparation import Prepared
     from kubeproof.conformance.operators.harness.runner import Harness
-    from kubeproof.conformance.systems.kubernetes.designs.tally import Tally
 
 GARBAGE_THRESHOLDS = 500_000, 2, 2
 """Most of a test's objects live until its end, so a worker looks for garbage only after several tests."""

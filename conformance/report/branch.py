@@ -2,7 +2,7 @@
 
 What goes wrong in a failover is mostly a request that outlives a fault. So a fault is a band, and each write is a line from its
 request to its commit. A drawing that is pasted into a bug report has no tooltips, so the steps that explain its finding have
-captions. K/sweep/story.py says which arguments the events have. Older Runs lack some, and get a poorer drawing.
+captions. conformance/sweep/story.py says which arguments the events have. Older Runs lack some, and get a poorer drawing.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """`kubeproof explore DESIGN.py`: searches the runs of the reference's controller that a design names, and assembles the result.
 
 Unlike the search of another scenario, this one goes on after a violation, since a reader of a design wants to know the verdict of
-each property, and whether its violation needs a fault. systems/kubernetes/designed has the model.
+each property, and whether its violation needs a fault. designs/exploration has the model.
 """
 
 from __future__ import annotations
@@ -11,6 +11,10 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from msgspec import UNSET, structs
 
+from kubeproof.conformance.designs.exploration.deepening import Deepening
+from kubeproof.conformance.designs.exploration.model import LEAST_BOUNDS
+from kubeproof.conformance.designs.exploration.outcome import Found, Outcome, summarize
+from kubeproof.conformance.designs.exploration.users import is_creation
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.proofs.design_refutations import list_refuted
 from kubeproof.conformance.run.collector import exempt_if_large
@@ -32,10 +36,6 @@ from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Counterexample, How, collect_statistics, save_counterexample
 from kubeproof.conformance.scenarios.own_design import DesignScenario, OwnDesign, import_design
-from kubeproof.conformance.systems.kubernetes.designed.deepening import Deepening
-from kubeproof.conformance.systems.kubernetes.designed.model import LEAST_BOUNDS
-from kubeproof.conformance.systems.kubernetes.designed.outcome import Found, Outcome, summarize
-from kubeproof.conformance.systems.kubernetes.designed.users import is_creation
 
 
 def explore_design_file(

@@ -11,15 +11,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.designs.checker.checker import DesignChecker
+from kubeproof.conformance.designs.exploration.deepening import GREATEST_BOUNDS
+from kubeproof.conformance.designs.exploration.model import build_model
+from kubeproof.conformance.designs.exploration.samples import Samples, read_samples
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
-from kubeproof.conformance.systems.kubernetes.designed.deepening import GREATEST_BOUNDS
-from kubeproof.conformance.systems.kubernetes.designed.model import build_model
-from kubeproof.conformance.systems.kubernetes.designed.samples import Samples, read_samples
-from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 
 

@@ -1,7 +1,7 @@
 """`kubeproof explore SCRIPT --refines DESIGN.py`: adds to the result of a script what its executions say about a design.
 
 A script was not written for the design. So a pass counts only if the script takes each decision, and puts each property to the
-test. systems/kubernetes/designed/scripts.py does the checking.
+test. designs/exploration/scripts.py does the checking.
 """
 
 from __future__ import annotations
@@ -12,6 +12,10 @@ from typing import NamedTuple
 
 from msgspec import UNSET
 
+from kubeproof.conformance.designs.checker import wording
+from kubeproof.conformance.designs.checker.checker import DesignChecker
+from kubeproof.conformance.designs.checker.tally import Tally
+from kubeproof.conformance.designs.exploration.scripts import Departure, check_executions, count_running
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.system import Model, Property
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, RefinementCounts
@@ -25,10 +29,6 @@ from kubeproof.conformance.scenarios.explore import Counterexample, save_counter
 from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.own_design import import_design
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.designed.scripts import Departure, check_executions, count_running
-from kubeproof.conformance.systems.kubernetes.designs import wording
-from kubeproof.conformance.systems.kubernetes.designs.checker import DesignChecker
-from kubeproof.conformance.systems.kubernetes.designs.tally import Tally
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.formulas import And, Formula, Not, Or

@@ -180,7 +180,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     def maker(self) -> Callable[..., Any]:
         """Return the function that builds the model, or the plan of a sweep. Its arguments are the sizes and options."""
         if self.system == SWEEP:
-            from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan  # It loads all of the reference.
+            from kubeproof.conformance.sweep.plan import make_plan  # It loads all of the reference.
 
             return make_plan
         if self.system not in MODELS:

@@ -1,4 +1,4 @@
-"""Explores a scenario of the system `sweep` (K/sweep), assembles its result, and repeats its Runs.
+"""Explores a scenario of the system `sweep` (conformance/sweep), assembles its result, and repeats its Runs.
 
 The Run of a hazard or a violation is the story of one branch. Its header has the scenario and the fault, which determine it.
 """
@@ -46,14 +46,13 @@ from kubeproof.conformance.run.story import number_steps
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.recorded import SENTENCE
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
-from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE
-from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
-from kubeproof.conformance.systems.kubernetes.sweep.clients import RETRY_S
-from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS, STORY, Fault
-from kubeproof.conformance.systems.kubernetes.sweep.hazards import PREVENTIONS, explain_unreached
-from kubeproof.conformance.systems.kubernetes.sweep.plan import Plan
-from kubeproof.conformance.systems.kubernetes.sweep.search import Example, Group, Likeness, Tally, run_sweep
-from kubeproof.conformance.systems.kubernetes.sweep.story import (
+from kubeproof.conformance.sweep.branch import Branch
+from kubeproof.conformance.sweep.clients import RETRY_S
+from kubeproof.conformance.sweep.faults import KINDS, STORY, Fault
+from kubeproof.conformance.sweep.hazards import PREVENTIONS, explain_unreached
+from kubeproof.conformance.sweep.plan import Plan
+from kubeproof.conformance.sweep.search import Example, Group, Likeness, Tally, run_sweep
+from kubeproof.conformance.sweep.story import (
     ELECTION,
     FINDING,
     RELEASE,
@@ -62,6 +61,7 @@ from kubeproof.conformance.systems.kubernetes.sweep.story import (
     select_key_steps,
     tell_branch,
 )
+from kubeproof.conformance.systems.kubernetes.simulation.convergence import CONVERGENCE
 from kubeproof.conformance.workers.executor import Executor
 from kubeproof.impl.release import Release
 

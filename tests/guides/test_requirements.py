@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from tests.blocks import ROOT, read_block
 from tests.commands import run
-from tests.conformance.systems.kubernetes.designed.expiry import FILES, LOG
+from tests.conformance.designs.exploration.expiry import FILES, LOG
 from tests.guides.terminal import needs
 from tests.timing import TIMEOUT_S
 

@@ -8,6 +8,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import SUBJECTS
 from kubeproof.conformance.conform import true_state
+from kubeproof.conformance.conform.cluster.comparison.failovers import BOUNDED, BOUNDED_SENTENCE
+from kubeproof.conformance.conform.cluster.trace.mistypings import TYPED, TYPED_SENTENCE
 from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
 from kubeproof.conformance.operators.harness.rules import RELEASE_CHECKER
 from kubeproof.conformance.proofs.describe import warn_of_claim
@@ -20,8 +22,6 @@ from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS
 from kubeproof.conformance.systems.kubernetes.simulation.responses import ONCE
 from kubeproof.conformance.systems.kubernetes.simulation.safety import RULES as SIMULATED
-from kubeproof.conformance.systems.kubernetes.whole.failovers import BOUNDED, BOUNDED_SENTENCE
-from kubeproof.conformance.systems.kubernetes.whole.mistypings import TYPED, TYPED_SENTENCE
 from kubeproof.models import catalogue
 from tools.manual.markdown import code, table
 from tools.manual.scenarios import CHECKED, list_models
@@ -60,8 +60,8 @@ def find_checks() -> Iterator[Check]:
     for each in (*PROPERTIES, *OF_TESTS, UNIQUE_UIDS, EXPLAINED):
         source = f"[{each.guard[0]}](../specifications/{each.guard[0]}.md)" if each.guard else ""
         yield Check(each.id, "check", each.sentence, source, f"Fix: {get_advice(each.id).fix}.")
-    yield Check(BOUNDED, "conform", BOUNDED_SENTENCE, "[the bounds](../../conformance/systems/kubernetes/whole/failovers.py)")
-    yield Check(TYPED, "conform", TYPED_SENTENCE, "[wrong types](../../conformance/conform/whole/foundations.py)")
+    yield Check(BOUNDED, "conform", BOUNDED_SENTENCE, "[the bounds](../../conformance/conform/cluster/comparison/failovers.py)")
+    yield Check(TYPED, "conform", TYPED_SENTENCE, "[wrong types](../../conformance/conform/cluster/checker/foundations.py)")
     refined = {name for subject in SUBJECTS if subject.name in EXPLORED for name in subject.maps}
     for name in sorted(refined):
         spec = catalogue.load(name)

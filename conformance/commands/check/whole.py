@@ -5,12 +5,12 @@ from __future__ import annotations
 from functools import partial
 
 from kubeproof.conformance.commands.check.options import CheckOptions
+from kubeproof.conformance.conform.cluster.trace import SYSTEM
 from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.systems.kubernetes.whole import SYSTEM
 
 INAPPLICABLE = ("--always", "--eventually", "--clock-skew", "--model", "--initial-value", "--rules", "--spec")
 
@@ -36,7 +36,7 @@ def check_whole_cluster(options: CheckOptions, limits: Limits) -> Result:
 
 
 def _check(options: CheckOptions, limits: Limits) -> CheckedTrace:
-    from kubeproof.conformance.conform.whole.reading import check_recording, check_run
+    from kubeproof.conformance.conform.cluster.checker.reading import check_recording, check_run
 
     for word in options.list_flags():
         if (flag := word.partition("=")[0]) in INAPPLICABLE:

@@ -19,9 +19,9 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.place import Place
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.sweep.faults import IN_SEARCH, KINDS, OF_PROCESSES
-from kubeproof.conformance.systems.kubernetes.sweep.hazards import PREVENTIONS
-from kubeproof.conformance.systems.kubernetes.sweep.moments import ALL, MOMENTS
+from kubeproof.conformance.sweep.faults import IN_SEARCH, KINDS, OF_PROCESSES
+from kubeproof.conformance.sweep.hazards import PREVENTIONS
+from kubeproof.conformance.sweep.moments import ALL, MOMENTS
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 if TYPE_CHECKING:

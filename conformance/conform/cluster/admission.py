@@ -11,15 +11,15 @@ import time
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.conform.cluster.api import add_type
+from kubeproof.conformance.conform.cluster.comparison.controllers import RESOURCES, SUBJECTS
+from kubeproof.conformance.conform.cluster.comparison.syncs import list_intended
 from kubeproof.conformance.conform.cluster.learning import compare_pods, find_added_fields
 from kubeproof.conformance.conform.cluster.refusals import make_dry_run
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
+from kubeproof.conformance.conform.cluster.trace.actors import OF_WORKLOAD
+from kubeproof.conformance.conform.cluster.trace.completion import complete, is_ordinary_addition, join_path
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, labels, name, uid
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
-from kubeproof.conformance.systems.kubernetes.whole.actors import OF_WORKLOAD
-from kubeproof.conformance.systems.kubernetes.whole.completion import complete, is_ordinary_addition, join_path
-from kubeproof.conformance.systems.kubernetes.whole.controllers import RESOURCES, SUBJECTS
-from kubeproof.conformance.systems.kubernetes.whole.syncs import list_intended
 from kubeproof.impl.client.requests import NODES
 from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.ties import first

@@ -18,13 +18,13 @@ from collections.abc import Callable, Collection
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import KINDS, get_resource
+from kubeproof.conformance.conform.cluster.comparison.reference import collect_ports
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object, take_step
 from kubeproof.conformance.operators.harness.inputs import Step, Verb
 from kubeproof.conformance.run.details.cluster import MeasuredOutage
 from kubeproof.conformance.run.fault_commands import STALL_S, run_fault_command
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_healthy, labels, node_of
-from kubeproof.conformance.systems.kubernetes.whole.reference import collect_ports
 from kubeproof.impl.client.requests import get
 
 RECOVERY_PATIENCES = 6

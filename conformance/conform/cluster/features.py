@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
+from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
@@ -12,7 +13,6 @@ from kubeproof.conformance.operators.harness.record import find_witness
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.run.features import Feature, Support, merge_features
 from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.systems.kubernetes.whole.failovers import DURABLE
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 
 

@@ -10,11 +10,11 @@ from math import ceil, inf
 
 from kubeproof.conformance.conform.cluster.foreign import find_host
 from kubeproof.conformance.conform.cluster.isolation import SANDBOX, Isolation
+from kubeproof.conformance.conform.cluster.trace.completion import complete, identify
 from kubeproof.conformance.record.kubernetes.inert import EXCLUSIONS
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, name, node_of, parse_amount, uid
 from kubeproof.conformance.systems.kubernetes.rules.pools import sum_pod_requests
-from kubeproof.conformance.systems.kubernetes.whole.completion import complete, identify
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import LEASES, NODES, PODS, create, merge, replace

@@ -15,6 +15,8 @@ from statistics import mode
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import describe_response
+from kubeproof.conformance.conform.cluster.checker.checking import check_trace, list_unmet
+from kubeproof.conformance.conform.cluster.comparison.failovers import BACKOFF_S, DURABLE
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
 from kubeproof.conformance.conform.cluster.interference import Interference
 from kubeproof.conformance.conform.cluster.plans import Case
@@ -22,7 +24,6 @@ from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed, Unti
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
-from kubeproof.conformance.conform.whole.checking import check_trace, list_unmet
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.steps import describe_step
 from kubeproof.conformance.operators.properties import CONVERGES
@@ -49,7 +50,6 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.rules.ownership import FOREGROUND
-from kubeproof.conformance.systems.kubernetes.whole.failovers import BACKOFF_S, DURABLE
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 

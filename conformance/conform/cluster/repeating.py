@@ -10,14 +10,14 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.cluster.checker.checking import check_trace
+from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE
 from kubeproof.conformance.conform.cluster.player import Played
-from kubeproof.conformance.conform.whole.checking import check_trace
+from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.operators.harness.record import find_witness
 from kubeproof.conformance.run.acceptance import make_key
 from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.whole.failovers import DURABLE
-from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.release import Release
 
 REPETITIONS = 2

@@ -17,6 +17,7 @@ import yaml
 
 from kubeproof.conformance.conform.cluster.api import Api
 from kubeproof.conformance.conform.cluster.campaign import Agenda, Campaign
+from kubeproof.conformance.conform.cluster.checker.checking import join_plans
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
@@ -27,9 +28,9 @@ from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
 from kubeproof.conformance.conform.cluster.sandbox import Testbed
 from kubeproof.conformance.conform.cluster.survey import list_unserved
+from kubeproof.conformance.conform.cluster.trace import SYSTEM
 from kubeproof.conformance.conform.cluster.watches import Watches
 from kubeproof.conformance.conform.generated.plan import demand_family
-from kubeproof.conformance.conform.whole.checking import join_plans
 from kubeproof.conformance.operators.demands import account_for_images, collect_images
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
@@ -54,7 +55,6 @@ from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
-from kubeproof.conformance.systems.kubernetes.whole import SYSTEM
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.release import Release
 

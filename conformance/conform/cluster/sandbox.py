@@ -21,6 +21,8 @@ from kubeproof.conformance.conform.cluster.foreign import KEPT, reduce_foreign
 from kubeproof.conformance.conform.cluster.inventory import remove_objects
 from kubeproof.conformance.conform.cluster.isolation import NODE_NAME, Isolation
 from kubeproof.conformance.conform.cluster.kubelets import Kubelets
+from kubeproof.conformance.conform.cluster.trace.completion import complete
+from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.record.kubernetes.stream import format_now
@@ -28,8 +30,6 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, uid
-from kubeproof.conformance.systems.kubernetes.whole.completion import complete
-from kubeproof.conformance.systems.kubernetes.whole.trace import Trace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Kind
 from kubeproof.impl.client.requests import LEASES, collection_of, delete_by_name

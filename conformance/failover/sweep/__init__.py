@@ -1,4 +1,4 @@
-"""`kubeproof explore sweep FILE...`: the sweep (systems/kubernetes/sweep) for the files of `kubeproof failover`.
+"""`kubeproof explore sweep FILE...`: the sweep (conformance/sweep) for the files of `kubeproof failover`.
 
 control_plane   the simulated cluster that a description stands for, and what that cannot imitate
 stories         the steps of its stories

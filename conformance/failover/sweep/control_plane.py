@@ -18,9 +18,9 @@ from kubeproof.conformance.failover.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.failover.simulation.plane import ELECTION_TICKS
 from kubeproof.conformance.failover.skew import list_minors
 from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.sweep.given import Durations, GivenPlane
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
 from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX
-from kubeproof.conformance.systems.kubernetes.sweep.given import Durations, GivenPlane
 from kubeproof.impl.control_plane.cluster import API_SERVER, Names
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER

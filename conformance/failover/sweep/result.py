@@ -38,6 +38,8 @@ from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore_sweep
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.scenarios.sweeping import Fitted
+from kubeproof.conformance.sweep.given import Given, StoryStep
+from kubeproof.conformance.sweep.moments import COMMITS
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, demand_invariant, has_subject
@@ -46,8 +48,6 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload
-from kubeproof.conformance.systems.kubernetes.sweep.given import Given, StoryStep
-from kubeproof.conformance.systems.kubernetes.sweep.moments import COMMITS
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.manifests import replicated
 from kubeproof.impl.node.machine import CAPACITY

@@ -14,7 +14,7 @@ from kubeproof.conformance.failover.inputs.procedures import lay_out, read_proce
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET
 from kubeproof.conformance.failover.inputs.steps import Action
 from kubeproof.conformance.failover.sweep.control_plane import find_balancer
-from kubeproof.conformance.systems.kubernetes.sweep.given import ENDING, StoryStep, Verb
+from kubeproof.conformance.sweep.given import ENDING, StoryStep, Verb
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 SYNONYMS = ("restart", "lose", "partition")

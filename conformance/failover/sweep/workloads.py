@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
+from kubeproof.conformance.sweep.given import Change
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, EVICTION, ROLLOUT, SCALING, Activity
 from kubeproof.conformance.systems.kubernetes.model.failover.observer import update_template
@@ -12,7 +13,6 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec
-from kubeproof.conformance.systems.kubernetes.sweep.given import Change
 from kubeproof.impl.cloud.provisioner import DRIVER, STANDARD
 from kubeproof.impl.control_plane.manifests import SILENT
 from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from kubeproof.conformance.designs.exploration.system import DesignedSystem, State
 from kubeproof.conformance.explore.system import Local, Model
-from kubeproof.conformance.systems.kubernetes.designed.system import DesignedSystem, State
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 

@@ -8,6 +8,7 @@ from functools import partial
 
 from kubeproof.conformance.manifests.fields.accounting import is_read_by_search
 from kubeproof.conformance.manifests.old_errors.proposal import Proposal
+from kubeproof.conformance.manifests.releases import VALIDATED
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs import admission
@@ -23,7 +24,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.marks import MARK, fill_mar
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import choose_releases
 from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom, resolve_kind
-from kubeproof.conformance.systems.kubernetes.manifests.releases import VALIDATED
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 DECISIVE_KINDS = {BY_RESOURCE[resource].name for resource in DECISIVE} | WEBHOOKS.keys()

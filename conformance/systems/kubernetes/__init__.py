@@ -8,6 +8,4 @@ build on them:
 - `shrinking/` makes a user's workloads small enough for the model of failover.
 - `simulation/` runs larger clusters with random faults, and `scripted/` runs fixed scripts.
 - `logs/` checks the logs of a real cluster, and `answers/` compares recorded responses with the reference.
-- `whole/` has what a test knows of a cluster whose only client it is.
-- `manifests/` says which of a user's objects a release rejects, and which use a feature that is not modelled.
 """

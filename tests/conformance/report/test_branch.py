@@ -18,10 +18,10 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import sweeping
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.systems.kubernetes.sweep import faults
-from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
-from kubeproof.conformance.systems.kubernetes.sweep.plan import make_plan
-from kubeproof.conformance.systems.kubernetes.sweep.story import STEPS, tell_branch
+from kubeproof.conformance.sweep import faults
+from kubeproof.conformance.sweep.branch import Branch
+from kubeproof.conformance.sweep.plan import make_plan
+from kubeproof.conformance.sweep.story import STEPS, tell_branch
 from tests.conformance.report.test_page import HOSTILE, open_page, recorded, write
 
 __all__ = ["open_page"]

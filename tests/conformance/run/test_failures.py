@@ -25,9 +25,9 @@ from kubeproof.conformance.run.failures import (
 )
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.sweep.faults import KINDS as SWEPT
 from kubeproof.conformance.systems.kubernetes.model.failover import faults as searched
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
-from kubeproof.conformance.systems.kubernetes.sweep.faults import KINDS as SWEPT
 from kubeproof.impl.control_plane.faults import FAULTS as SIMULATED
 
 READERS = {

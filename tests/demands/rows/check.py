@@ -6,10 +6,10 @@ from pathlib import Path
 
 import kubeproof
 from benchmarks.explain_speed import write_log
-from tests.conformance.conform.whole.test_whole_cluster import record_rollout, select
+from tests.conformance.conform.cluster.checker.test_whole_cluster import record_rollout, select
+from tests.conformance.designs.checker import audit_logs
+from tests.conformance.designs.checker.test_hazards import pause_and_start
 from tests.conformance.proofs.test_design_hazards import BACKUPS
-from tests.conformance.systems.kubernetes.designs import audit_logs
-from tests.conformance.systems.kubernetes.designs.test_hazards import pause_and_start
 from tests.conformance.systems.kubernetes.logs import test_other_schedulers as schedulers
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record
 from tests.conformance.systems.kubernetes.logs.test_kinship import FIRST, make_etcd_log, make_facts

@@ -1,6 +1,6 @@
 """The exploration of a design, and the entry `designs` of kubeproof.toml."""
 
-from tests.conformance.systems.kubernetes.designed.expiry import FILES, LATE_LOG, SMALL
+from tests.conformance.designs.exploration.expiry import FILES, LATE_LOG, SMALL
 from tests.demands.table import Case, Demand, SameAs
 
 

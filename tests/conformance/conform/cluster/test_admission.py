@@ -6,14 +6,14 @@ from kubeproof.conformance.conform.cluster.admission import list_planned_pods
 from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
+from kubeproof.conformance.conform.cluster.trace.completion import complete
 from kubeproof.conformance.conform.explanations import OTHER_WRITES
-from kubeproof.conformance.systems.kubernetes.whole.completion import complete
 from kubeproof.impl.client.requests import DAEMON_SETS, JOBS, REPLICA_SETS, STATEFUL_SETS, create
 from kubeproof.impl.release import DEFAULT_RELEASE
+from tests.conformance.conform.cluster.checker.recording import Recording, start_cluster
+from tests.conformance.conform.cluster.checker.test_whole_cluster import LABELS, create_workload, make_pod, select
 from tests.conformance.conform.cluster.served import open_testbed
 from tests.conformance.conform.cluster.test_environment import WHOLE, edit
-from tests.conformance.conform.whole.recording import Recording, start_cluster
-from tests.conformance.conform.whole.test_whole_cluster import LABELS, create_workload, make_pod, select
 
 ALIASES = [{"ip": "192.0.2.9", "hostnames": ["mesh"]}]
 ONCE = make_pod() | {"spec": make_pod()["spec"] | {"restartPolicy": "Never"}}

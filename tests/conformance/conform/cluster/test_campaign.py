@@ -7,17 +7,17 @@ from unittest.mock import patch
 import pytest
 
 from kubeproof.conformance.conform.cluster import campaign, sandbox
+from kubeproof.conformance.conform.cluster.checker.checking import check_trace
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
-from kubeproof.conformance.conform.whole.checking import check_trace
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import create, delete_by_name, merge
 from kubeproof.impl.release import DEFAULT_RELEASE
-from tests.conformance.conform.whole.recording import Recording, make_trace, start_cluster
+from tests.conformance.conform.cluster.checker.recording import Recording, make_trace, start_cluster
 
 PENDING = "pods_that_fit_are_bound"
 

@@ -8,20 +8,20 @@ from unittest.mock import Mock, patch
 import pytest
 
 from kubeproof.conformance.conform.cluster import player
+from kubeproof.conformance.conform.cluster.checker import replay
+from kubeproof.conformance.conform.cluster.checker.checking import RESTLESS, list_unmet
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.repeating import repeat_plan
 from kubeproof.conformance.conform.cluster.sandbox import Stopped, UntilStopped
 from kubeproof.conformance.conform.cluster.survey import Survey
-from kubeproof.conformance.conform.whole import replay
-from kubeproof.conformance.conform.whole.checking import RESTLESS, list_unmet
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.impl.client.requests import REPLICA_SETS, merge
 from kubeproof.impl.release import DEFAULT_RELEASE
+from tests.conformance.conform.cluster.checker.recording import Recording, check_lines, make_trace, start_cluster
+from tests.conformance.conform.cluster.checker.test_whole_cluster import create_workload
 from tests.conformance.conform.cluster.test_patience import make_testbed
-from tests.conformance.conform.whole.recording import Recording, check_lines, make_trace, start_cluster
-from tests.conformance.conform.whole.test_whole_cluster import create_workload
 
 SURVEY = Survey(frozenset(), confines_pods=True)
 

@@ -7,7 +7,7 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import How
-from kubeproof.conformance.systems.kubernetes.sweep.branch import Branch
+from kubeproof.conformance.sweep.branch import Branch
 
 ZONES = {"a": {"control-plane": 3, "workers": 2}}
 

@@ -9,7 +9,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.systems.kubernetes.sweep import work
+from kubeproof.conformance.sweep import work
 from kubeproof.impl.client.requests import merge
 from kubeproof.impl.controllers.daemon_update import Changes
 from tests.conformance.failover.sweep.sweeping import format_text, make_object, make_workload, spread
@@ -132,7 +132,7 @@ def test_the_invariants_of_the_configuration_are_checked(sweeper, monkeypatch):
 
 
 def test_a_workload_that_fails_without_a_fault_is_unknown(sweeper, monkeypatch):
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.sweep.branch.Branch._run_until.__defaults__", (10_000,))
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.Branch._run_until.__defaults__", (10_000,))
     claim = CLAIM | {"spec": CLAIM["spec"] | {"accessModes": ["ReadWriteMany"]}}
     result = sweeper.sweep([make_workload("StatefulSet", replicas=1, volumeClaimTemplates=[claim])])
     assert result.verdict is Verdict.UNKNOWN
@@ -140,8 +140,8 @@ def test_a_workload_that_fails_without_a_fault_is_unknown(sweeper, monkeypatch):
 
 
 def test_a_daemon_set_is_unfinished_while_a_node_lacks_its_pod(sweeper, monkeypatch):
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.sweep.branch.QUIET_WITHIN_MS", 0)
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.sweep.branch.Branch._run_until.__defaults__", (10_000,))
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.QUIET_WITHIN_MS", 0)
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.Branch._run_until.__defaults__", (10_000,))
     monkeypatch.setattr(
         import_module("kubeproof.impl.controllers.daemon_set"),
         "Changes",
@@ -175,8 +175,8 @@ def test_a_setting_counts_although_it_is_the_default_without_files(sweeper):
 
 
 def test_a_rollout_without_a_node_for_its_new_pod_has_the_reason_of_the_scheduler(sweeper, monkeypatch):
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.sweep.branch.QUIET_WITHIN_MS", 0)
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.sweep.branch.Branch._run_until.__defaults__", (10_000,))
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.QUIET_WITHIN_MS", 0)
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.Branch._run_until.__defaults__", (10_000,))
     workload = make_workload("Deployment", {"affinity": {"podAntiAffinity": APART}}, replicas=1)
     result = sweeper.sweep([workload], {"zones": {"a": {"control-plane": 1, "workers": 1}}}, settings=["workload=rollout"])
     assert result.verdict is Verdict.UNKNOWN

@@ -10,11 +10,11 @@ import pytest
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.sweep.branch import Ending
+from kubeproof.conformance.sweep.outcomes import Outcome
+from kubeproof.conformance.sweep.search import Tally
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS
-from kubeproof.conformance.systems.kubernetes.sweep.branch import Ending
-from kubeproof.conformance.systems.kubernetes.sweep.outcomes import Outcome
-from kubeproof.conformance.systems.kubernetes.sweep.search import Tally
 from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, PODS, REPLICA_SETS, create, delete_all, patch_by_name
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_MANAGER
 from kubeproof.impl.control_plane.cluster import SHORT, Flags, Options
