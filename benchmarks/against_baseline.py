@@ -38,7 +38,7 @@ PAGES = {
 }
 USUAL_CASES = {
     "first example": f"verify {EXAMPLES}/billing.yaml --jobs 1",
-    "audit log": "check {root}/tests/conformance/systems/kubernetes/explain/released/1.34.log.gz --jobs 1",
+    "audit log": "check {root}/tests/conformance/systems/kubernetes/write_validation/released/1.34.log.gz --jobs 1",
     "manifests": f"manifests {EXAMPLES}/chart.yaml --nodes 3 --jobs 1 --release 1.36",
     "failover": f"failover {EXAMPLES}/cluster.yaml --seeds 0",
     "exploration": "explore failover --release 1.36",

@@ -18,8 +18,8 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from benchmarks.exiting import run_and_exit
-from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.control_plane import Process, start_control_plane
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 

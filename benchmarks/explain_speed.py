@@ -17,11 +17,11 @@ from unittest.mock import patch
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
-from kubeproof.conformance.systems.kubernetes.explain.syncs import parse_path
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import decode_body
+from kubeproof.conformance.systems.kubernetes.write_validation.syncs import parse_path
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.manager import ControllerManager

@@ -35,16 +35,16 @@ from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.explain import engine
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation
-from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call
-from kubeproof.conformance.systems.kubernetes.explain.explainer import Explainer
-from kubeproof.conformance.systems.kubernetes.explain.omissions import Roster
-from kubeproof.conformance.systems.kubernetes.explain.store import Store
-from kubeproof.conformance.systems.kubernetes.explain.subject import Subject
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.write_validation import engine
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation
+from kubeproof.conformance.systems.kubernetes.write_validation.budget import Budget
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call
+from kubeproof.conformance.systems.kubernetes.write_validation.explainer import Explainer
+from kubeproof.conformance.systems.kubernetes.write_validation.omissions import Roster
+from kubeproof.conformance.systems.kubernetes.write_validation.store import Store
+from kubeproof.conformance.systems.kubernetes.write_validation.subject import Subject
 from kubeproof.conformance.workers.processes import map_in_order
 from kubeproof.impl.client.requests import Object
 

@@ -75,8 +75,8 @@ SUBJECTS = (
     ),
     Subject(
         "coordinated-election",
-        model="conformance.systems.coordinated.model:model",
-        maps={"coordinated_election": "conformance.systems.coordinated.refinement:COORDINATED_ELECTION"},
+        model="conformance.systems.coordinated_election.model:model",
+        maps={"coordinated_election": "conformance.systems.coordinated_election.refinement:COORDINATED_ELECTION"},
     ),
     Subject("operator-lease", model="conformance.systems.election.takeover:model"),
     Subject(
@@ -111,21 +111,21 @@ SUBJECTS = (
         simulation="conformance.systems.etcd.simulation",
         translations={**_OF_ETCD, "backup": "conformance.systems.etcd.translation.checking:check_backups"},
     ),
-    Subject("monitored", model="conformance.systems.monitored.model:model"),
+    Subject("monitored", model="conformance.systems.white_box.model:model"),
     Subject(
         "apiserver",
         bugs=("impl.apiserver.bugs", "impl.client.bugs"),
-        formats="conformance.systems.kubernetes.answers.apiserver.formats:FORMATS",
+        formats="conformance.systems.kubernetes.recorded_responses.apiserver.formats:FORMATS",
     ),
     Subject(
         "scheduler",
         bugs=("impl.scheduler.bugs", "impl.scheduler.framework.bugs"),
-        formats="conformance.systems.kubernetes.answers.scheduler.formats:FORMATS",
+        formats="conformance.systems.kubernetes.recorded_responses.scheduler.formats:FORMATS",
     ),
     Subject(
         "controllers",
         bugs=("impl.controllers.bugs", "impl.cloud.bugs", "impl.node.bugs"),
-        formats="conformance.systems.kubernetes.answers.controllers.formats:FORMATS",
+        formats="conformance.systems.kubernetes.recorded_responses.controllers.formats:FORMATS",
     ),
     Subject("corpus", formats="conformance.systems.kubernetes.corpus.formats:FORMATS"),
     Subject("jepsen", formats="conformance.systems.jepsen.formats:FORMATS"),
@@ -198,7 +198,7 @@ SUBJECTS = (
         "worlds",
         model="conformance.systems.kubernetes.scripted.worlds.model:model",
         maps={
-            name: f"conformance.systems.kubernetes.oracles.worlds:{name.upper()}"
+            name: f"conformance.systems.kubernetes.refinement.real_writes.worlds:{name.upper()}"
             for name in (
                 *("filters", "conditional_binding", "volume_binding", "claim_protection"),
                 *("replica_set", "surge", "availability", "rolling_update", "stateful_set", "daemon_set", "job"),

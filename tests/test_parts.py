@@ -10,9 +10,9 @@ import yaml
 from kubeproof.conformance import catalogue
 from kubeproof.conformance.commands.verify.components import COMPONENTS, DESIGNS, NO_CRASH, Missing
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, list_shipped, load
-from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.controllers import all_controllers
 from kubeproof.models.catalogue import NAMES

@@ -19,8 +19,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
+from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import (
     SAVED,
     choose_states_max,
     encode_arguments,

@@ -10,8 +10,8 @@ from pathlib import Path
 
 from benchmarks.electors.election import Election, Entry
 from benchmarks.electors.recipes import FAULT, RECIPES
-from kubeproof.conformance.conform.real.control_plane import ControlPlane, start_control_plane
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.control_plane import ControlPlane, start_control_plane
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.run.limits import Limits
 
 STAGGER_S = 2

@@ -17,9 +17,9 @@ from typing import NamedTuple
 
 from benchmarks.electors.libraries import get_launcher
 from benchmarks.electors.relay import Relay
-from kubeproof.conformance.conform.real.client import MERGE_PATCH
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK, ControlPlane
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, ControlPlane
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.impl.client.requests import LEASES, Object

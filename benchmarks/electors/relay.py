@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from threading import Event, Thread
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
 
 CHUNK = 1 << 16
 

@@ -17,7 +17,7 @@ from benchmarks.real_logs.recording import SNAPSHOTS, find_version, record_once
 from benchmarks.wrong_writes.cases import Trial
 from benchmarks.wrong_writes.scoring import print_scores
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.conform.real.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput, Result

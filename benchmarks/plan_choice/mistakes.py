@@ -18,9 +18,9 @@ from benchmarks.plan_choice.fields import list_fields, omit
 from kubeproof.conformance.conform.cluster.comparison.pending import decide
 from kubeproof.conformance.conform.cluster.comparison.syncs import list_intended
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_values, matters
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import compare_values, matters
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Index, View

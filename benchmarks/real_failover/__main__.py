@@ -21,8 +21,8 @@ from benchmarks.real_failover.balancer import Balancer
 from benchmarks.real_failover.bounds import FOLDER, RESTART_S, STORIES, WORKERS, print_comparison, read_runs
 from benchmarks.real_failover.stopwatch import Stopwatch
 from benchmarks.real_failover.workers import Workers
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER

@@ -14,9 +14,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 from benchmarks.exiting import run_and_exit
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from tools.incidents.network import ADDRESSES, match_port
 from tools.incidents.plane import CLIENT_PORT, PEER_PORT, SERVERS, Plane, create_plane
 

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from benchmarks.exiting import run_and_exit
-from kubeproof.conformance.conform.real.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from tools.incidents.plane import SERVERS, Plane, create_plane
 
 FLAGS: tuple[Mapping[str, str], ...] = (

@@ -14,8 +14,8 @@ from contextlib import suppress
 from functools import partial
 from threading import Event, Thread
 
-from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE, Client
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.client import SYSTEM_NAMESPACE, Client
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES
 from kubeproof.impl.client.times import seconds
 from tools.incidents.endpoints import KeptConnection

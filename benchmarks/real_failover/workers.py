@@ -11,9 +11,9 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from threading import Event
 
-from kubeproof.conformance.conform.real.client import MERGE_PATCH, Client
-from kubeproof.conformance.conform.real.heartbeats import APPLY_PATCH, NAMESPACE
-from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH, Client
+from kubeproof.conformance.conform.real_replay.heartbeats import APPLY_PATCH, NAMESPACE
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import LEASES, Object
 from kubeproof.impl.client.times import micro_timestamp, timestamp

@@ -23,7 +23,7 @@ from benchmarks.real_states.measures import find_measures
 from benchmarks.real_states.mining import Refuted, draw_refuted, list_states
 from benchmarks.real_states.plans import CONTROL_PLANE, Plan, draw_plan
 from benchmarks.real_states.recording import Recorder, Recording
-from kubeproof.conformance.conform.real.control_plane import require_executables
+from kubeproof.conformance.conform.real_replay.control_plane import require_executables
 
 RECORDING = "recording.json"
 RELEASE = "release.txt"

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from benchmarks.real_states.plans import NAME, ZONES, Plan
-from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
-from kubeproof.conformance.conform.real.control_plane import Process
-from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
+from kubeproof.conformance.conform.real_replay.client import SYSTEM_NAMESPACE
+from kubeproof.conformance.conform.real_replay.control_plane import Process
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Request

@@ -13,12 +13,12 @@ from benchmarks.upstream_coverage.counters import Case
 from benchmarks.upstream_coverage.probe import PATIENCE_S, Probe, fill_uids, load_probes, parse_probe
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import COMPONENTS, Component, get_batching_s
-from kubeproof.conformance.conform.excuses.scene import excuse_findings
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
+from kubeproof.conformance.conform.known_flaws.scene import excuse_findings
 from kubeproof.conformance.conform.scripts import list_scripts, make_script_plan
 from kubeproof.conformance.conform.versions import has_reference
 from kubeproof.conformance.operators.harness import play

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from unittest.mock import patch
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER

@@ -1,8 +1,8 @@
 """`kubeproof recorder`: copies tracing code for a Raft library into the user's project.
 
-To check a program that uses hashicorp/raft, for example, that program has to print a trace. recorders/ has a small wrapper for
-each supported library, as source code that the user builds in. All target files are checked before any is written, so a
-conflict leaves no partial copy.
+To check a program that uses hashicorp/raft, for example, that program has to print a trace. raft_instrumentation/ has a small
+wrapper for each supported library, as source code that the user builds in. All target files are checked before any is written, so
+a conflict leaves no partial copy.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
-from kubeproof.conformance.recorders import RECORDERS
+from kubeproof.conformance.raft_instrumentation import RECORDERS
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.run.files import write_atomically
 

@@ -6,6 +6,6 @@ oracles are the rules of Kubernetes, the plan's invariants, and refinement of th
 also compared with the reference under the same fault (reference.py), which must explain each write (explanations.py).
 versions.py adapts to older releases, survey.py selects the tests of the default run, and scripts.py makes plans of scripts.
 
-apiserver/ tests API servers, store/ etcd or a replacement, and elector/ leader election in any language. real/ replays a
+apiserver/ tests API servers, store/ etcd or a replacement, and elector/ leader election in any language. real_replay/ replays a
 counterexample on a real control plane, for `kubeproof replay --real`.
 """

@@ -2,7 +2,7 @@
 
 It schedules tests like an operator's campaign (operators/campaign.py), but does not learn expected states: the oracles of
 tester.py decide. Released Kubernetes is known to violate some properties under certain faults. These *hazards* excuse the
-findings that their causes fit (excuses/hazards), unless the user passes `--forbid`.
+findings that their causes fit (known_flaws/hazards), unless the user passes `--forbid`.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.components import GENERATED, PLANS, Component, add_flags, choose_flags_for_cuts, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
-from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
-from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
-from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
-from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
-from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
-from kubeproof.conformance.conform.excuses.scene import Scene, identify_release
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
+from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_conditions
+from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS
+from kubeproof.conformance.conform.known_flaws.hazards.scripts import HAZARDS_BY_SCRIPT
+from kubeproof.conformance.conform.known_flaws.hazards.shipped import HAZARDS_BY_PLAN
+from kubeproof.conformance.conform.known_flaws.scene import Scene, identify_release
 from kubeproof.conformance.conform.scripts import SCRIPT_FLAGS
 from kubeproof.conformance.conform.survey import select_for_survey
 from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester

@@ -1,8 +1,8 @@
 """Has the reference explain each write of a real component in one test, for `kubeproof conform`.
 
-The engine is that of `kubeproof check` (kubernetes/explain/). Each write that it does not explain is listed as a difference. It
-also violates `writes_are_explained` if it is proven wrong, with or without a fault. If the search for a cache was cut off,
-the result is `unknown`. Other doubts, such as a write that was rejected, only keep that property from holding.
+The engine is that of `kubeproof check` (kubernetes/write_validation/). Each write that it does not explain is listed as a
+difference. It also violates `writes_are_explained` if it is proven wrong, with or without a fault. If the search for a cache was
+cut off, the result is `unknown`. Other doubts, such as a write that was rejected, only keep that property from holding.
 
 A cache may be as old as the test, so that no verdict depends on the speed of the machine. The rules check that caches advance,
 and that no write is left out.
@@ -22,14 +22,14 @@ from kubeproof.conformance.conform.flags import find_concerning_flags
 from kubeproof.conformance.operators.harness.record import Key, Record, RuleFinding, Witness
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
-from kubeproof.conformance.systems.kubernetes.explain.comparison import matters
-from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
-from kubeproof.conformance.systems.kubernetes.explain.journal import list_calls
-from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Settings
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import matters
+from kubeproof.conformance.systems.kubernetes.write_validation.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.write_validation.journal import list_calls
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation
 from kubeproof.impl.release import Release
 
 EXPLAINED = "writes_are_explained"

@@ -22,10 +22,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 
 from kubeproof.conformance.conform.components import find_version
-from kubeproof.conformance.conform.excuses.consequences import excuse_consequences
-from kubeproof.conformance.conform.excuses.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.invariants import check_invariants
+from kubeproof.conformance.conform.known_flaws.consequences import excuse_consequences
+from kubeproof.conformance.conform.known_flaws.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.conform.true_state import check_true_state

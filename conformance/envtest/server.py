@@ -23,8 +23,8 @@ from kubeproof.conformance.serve.https import Background, listen, serve_https
 from kubeproof.conformance.serve.journal import Journal
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver import run_events
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.release import Release

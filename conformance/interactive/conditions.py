@@ -19,7 +19,7 @@ from kubeproof.conformance.interactive.views.raft import is_raft, list_members
 from kubeproof.conformance.interactive.views.tree import Trees
 from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import explain_failure
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, compile_

@@ -11,14 +11,14 @@ from kubeproof.conformance.explore.system import Costs
 from kubeproof.conformance.interactive.presenter import Presenter, TrackedState
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.parts import Branch, TreeView, View
-from kubeproof.conformance.systems.coordinated.narration import (
+from kubeproof.conformance.systems.coordinated_election.narration import (
     CONTROLLER,
     describe_candidate,
     describe_controller,
     describe_lease,
 )
-from kubeproof.conformance.systems.coordinated.state import State
-from kubeproof.conformance.systems.coordinated.steps import BUDGET, Election
+from kubeproof.conformance.systems.coordinated_election.state import State
+from kubeproof.conformance.systems.coordinated_election.steps import BUDGET, Election
 
 
 class ElectionPresenter(Presenter):

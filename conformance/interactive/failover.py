@@ -33,9 +33,9 @@ from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
-from kubeproof.conformance.systems.kubernetes.harm.answering import answer_path, omit_unproven
-from kubeproof.conformance.systems.kubernetes.harm.recovery import Aftermath
-from kubeproof.conformance.systems.kubernetes.harm.wording import WholeWorkload, list_grounds, state_causes, state_harm
+from kubeproof.conformance.systems.kubernetes.hazard_impact.answering import answer_path, omit_unproven
+from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import Aftermath
+from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import WholeWorkload, list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
 from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition, explain_missed_states
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE

@@ -33,7 +33,7 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, MoveNumber, UnboundedModel, make_missing_step_error, parse_path
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.coordinated.steps import Election
+from kubeproof.conformance.systems.coordinated_election.steps import Election
 
 RUN_ON_MAX = 200
 """Some models never converge, since their time passes without a limit."""

@@ -21,8 +21,8 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards
+from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import Survey, survey_hazards
 
 FAULTS = (faults.CRASH, faults.PAUSE, faults.ETCD_LEADER)
 

@@ -25,9 +25,9 @@ from kubeproof.conformance.manifests.outcomes import PENDING, Counterexample, Lo
 from kubeproof.conformance.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.node_losses import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
-from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.node_selectors import required_nodes
 

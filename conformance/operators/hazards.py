@@ -1,7 +1,7 @@
 """The conditions that faults bring about, and the violations that a plan expects under them.
 
 For example, Kubernetes does not fence a former leader, so its late writes can do harm. The `hazards` of a plan name conditions
-such as `former-leader` or `stale-cache`, and so do the hazards of releases (conform/excuses/hazards).
+such as `former-leader` or `stale-cache`, and so do the hazards of releases (conform/known_flaws/hazards).
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ from kubeproof.conformance.explore.system import DROP, DUPLICATE, Model, System
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.coordinated.steps import Election
+from kubeproof.conformance.systems.coordinated_election.steps import Election
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, narration
 from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
 from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster

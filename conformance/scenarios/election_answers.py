@@ -14,8 +14,8 @@ from kubeproof.conformance.explore.routes import UNREACHED, Adjacency, Numbers, 
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 from kubeproof.conformance.scenarios import recorded
-from kubeproof.conformance.systems.coordinated.properties import PERMANENT
-from kubeproof.conformance.systems.coordinated.steps import ALL_FAULTS, BUDGET
+from kubeproof.conformance.systems.coordinated_election.properties import PERMANENT
+from kubeproof.conformance.systems.coordinated_election.steps import ALL_FAULTS, BUDGET
 
 HEALING_S = {"election_stalled": 300.0, "two_leaders_by_clock": 10.0, "deposed_leader": 25.0}
 """With the default durations, these wait for the renewal of a LeaseCandidate, for the renew deadline, and for an election."""

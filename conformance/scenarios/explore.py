@@ -77,7 +77,7 @@ from kubeproof.conformance.scenarios.scenario import (
     load,
     read_comment,
 )
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.impl.client.process import Unrest

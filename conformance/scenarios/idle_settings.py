@@ -51,8 +51,8 @@ def _list_idle(scenario: Scenario, searched: Sequence[Scenario]) -> Iterator[tup
         yield from _list_idle_faults(models[0], faults.read_faults(str(options.get("fault", faults.CRASH))))
     for fix in filter(None, str(options.get("fixes", "")).split(",")):
         # Few searches have a fix, and the others do not load the model of elections.
-        from kubeproof.conformance.systems.coordinated.model import FIXES as ELECTION_FIXES
-        from kubeproof.conformance.systems.coordinated.model import SYSTEM as ELECTION
+        from kubeproof.conformance.systems.coordinated_election.model import FIXES as ELECTION_FIXES
+        from kubeproof.conformance.systems.coordinated_election.model import SYSTEM as ELECTION
 
         if fix in FIXED_COLLECTIONS and FIXED_COLLECTIONS[fix] not in collections:
             yield f"fixes={fix}", f"the search has no {FIXED_COLLECTIONS[fix]}"

@@ -25,8 +25,8 @@ from typing import NamedTuple, cast
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
-from kubeproof.conformance.systems.kubernetes.host.driver import Processes
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection

@@ -14,7 +14,7 @@ from random import Random
 from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.serve.handler import Handler
-from kubeproof.conformance.systems.kubernetes.host.driver import Processes
+from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.control_plane.components import cloud_of, machines, master

@@ -1,7 +1,8 @@
 """Writes the trace of `kubeproof serve --out`: every request, response, watch event, webhook call and compaction.
 
 handler.py calls it as these happen. The header has the server's seed, and each request the server's time. So `kubeproof check`
-can replay the requests and must get the same responses (answers/apiserver/run.py). docs/run-format.md describes the file.
+can replay the requests and must get the same responses (recorded_responses/apiserver/run.py). docs/run-format.md describes the
+file.
 """
 
 from __future__ import annotations
@@ -13,9 +14,9 @@ import msgspec
 from msgspec import UNSET, Raw
 
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
-from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import encode_trace_body
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver import run_events
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.bodies import encode_trace_body
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.run_events import (
     CompactArgs,
     Options,
     RequestArgs,

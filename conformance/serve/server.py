@@ -33,8 +33,8 @@ from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.serve.run_file import open_runs
-from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver import run_events
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.settings import Settings

@@ -26,7 +26,7 @@ from kubeproof.conformance.sweep.outcomes import Outcome, Witness
 from kubeproof.conformance.sweep.plan import Plan
 from kubeproof.conformance.sweep.playing import POLL_MS, Player
 from kubeproof.conformance.sweep.work import Work
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, has, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS as CONTROLLED
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

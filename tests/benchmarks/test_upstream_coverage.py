@@ -12,7 +12,7 @@ from benchmarks.upstream_coverage.plans import NO_WRITE, list_differences, run_p
 from benchmarks.upstream_coverage.probe import load_probes, parse_probe
 from benchmarks.upstream_coverage.programs import INSTRUMENTED, REQUIRED, use_programs
 from benchmarks.upstream_coverage.statements import PACKAGES, list_compared_blocks
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.release import Release

@@ -1,8 +1,8 @@
-"""The blocks of the guides that need Go or Rust. Calls of recorders are only compiled; conformance/recorders runs the like."""
+"""The blocks of the guides that need Go or Rust. Calls of recorders are only compiled, since other tests run the like."""
 
 import pytest
 
-from kubeproof.conformance.recorders import RECORDERS
+from kubeproof.conformance.raft_instrumentation import RECORDERS
 from kubeproof.conformance.run.cache import locate_cache_folder
 from tests.blocks import ROOT, read_block
 from tests.guides.terminal import fill_in, needs

@@ -9,7 +9,7 @@ from threading import Event
 import pytest
 import yaml
 
-from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
+from kubeproof.conformance.conform.real_replay.control_plane import Process, start_control_plane
 from kubeproof.conformance.record.etcd.server import read_etcd_version
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY
 from kubeproof.conformance.run.limits import Limits

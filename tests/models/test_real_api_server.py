@@ -4,8 +4,8 @@ import time
 
 import pytest
 
-from kubeproof.conformance.conform.real.client import MERGE_PATCH
-from kubeproof.conformance.conform.real.control_plane import require_executables, start_control_plane
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH
+from kubeproof.conformance.conform.real_replay.control_plane import require_executables, start_control_plane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES, NAMESPACES, PODS, RESOURCE_QUOTAS, SERVICES

@@ -12,8 +12,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from kubeproof.conformance.conform.real.client import MERGE_PATCH, Client
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK, Process, require_executables, start_control_plane
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH, Client
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, Process, require_executables, start_control_plane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import write_kubeconfig

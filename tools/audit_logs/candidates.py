@@ -20,10 +20,10 @@ from tempfile import TemporaryDirectory
 from threading import Thread
 
 from kubeproof.conformance.check.coverage.claims import FOLDER
-from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
-from kubeproof.conformance.conform.real.coordinated.election import GATE, SERVER_FLAGS
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.client import SYSTEM_NAMESPACE
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.coordinated.election import GATE, SERVER_FLAGS
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.coordination import LEASE_CANDIDATES
 from kubeproof.impl.client.requests import LEASES, Object, create, delete_by_name, get

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 from functools import cached_property
 from threading import Thread
 
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, set_cloud
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.cloud import create_cloud, set_cloud
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.cloud import USER_AGENT
 from tools.real_cluster.cloud_server import MANAGER_FLAGS, CloudServer

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import Object, create, delete_by_name

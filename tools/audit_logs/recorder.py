@@ -12,8 +12,8 @@ from functools import partial
 from pathlib import Path
 from typing import BinaryIO
 
-from kubeproof.conformance.conform.real.client import SYSTEM_NAMESPACE
-from kubeproof.conformance.conform.real.heartbeats import NAMESPACE as NODE_LEASES
+from kubeproof.conformance.conform.real_replay.client import SYSTEM_NAMESPACE
+from kubeproof.conformance.conform.real_replay.heartbeats import NAMESPACE as NODE_LEASES
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.operators.harness.steps import NotPossible, describe_step, explain_rejection, list_requests

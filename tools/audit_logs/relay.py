@@ -8,7 +8,7 @@ from contextlib import suppress
 from socketserver import BaseRequestHandler, ThreadingTCPServer
 from threading import Thread
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
 
 CHUNK = 1 << 16
 

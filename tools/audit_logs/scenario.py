@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 import yaml
 
 from kubeproof.conformance import conform
-from kubeproof.conformance.conform.real.client import JSON
+from kubeproof.conformance.conform.real_replay.client import JSON
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY

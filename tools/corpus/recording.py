@@ -17,7 +17,7 @@ from typing import Protocol
 
 from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrecorded, record_cases
-from kubeproof.conformance.conform.real.control_plane import require_executables
+from kubeproof.conformance.conform.real_replay.control_plane import require_executables
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput

@@ -12,8 +12,8 @@ import sys
 from pathlib import Path
 from random import Random
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
 from tools.incidents.faults import FAULTS
 from tools.incidents.plane import ELECTED, SERVERS, Plane, create_plane
 from tools.incidents.probes import LIMIT_S, list_probes, observe

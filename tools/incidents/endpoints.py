@@ -11,8 +11,8 @@ from pathlib import Path
 
 import urllib3
 
-from kubeproof.conformance.conform.real.client import Client
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK, Process
+from kubeproof.conformance.conform.real_replay.client import Client
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, Process
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from tools.incidents.network import ADDRESSES, BRIDGE_ADDRESS, Machine
 from tools.incidents.plane import Address, Plane

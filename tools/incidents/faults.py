@@ -7,8 +7,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
 from kubeproof.impl.store.requests import CompactionRequest, DeleteRangeRequest
 from tools.incidents.kubelet import Pod
 from tools.incidents.network import ADDRESSES, match_port

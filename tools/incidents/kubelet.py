@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from math import inf
 from pathlib import Path
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD, Process
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD, Process
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from tools.incidents.network import Machine
 from tools.incidents.truth import Truth

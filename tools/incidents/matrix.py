@@ -14,7 +14,7 @@ from contextlib import ExitStack, closing
 from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.conform.real.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
 from tools.incidents.endpoints import CONFIGURATIONS, HAProxy, KeptConnection, start_keepalived
 from tools.incidents.plane import API_PORT, Address, Plane, create_plane
 from tools.incidents.probes import LIMIT_S, NamedProbe, list_probes, observe, write_object

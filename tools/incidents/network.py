@@ -10,8 +10,8 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from kubeproof.conformance.conform.real.control_plane import Process
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.control_plane import Process
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.run.limits import Limits
 

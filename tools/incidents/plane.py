@@ -18,9 +18,9 @@ from pathlib import Path
 
 import urllib3
 
-from kubeproof.conformance.conform.real.client import API_SERVER, SYSTEM_NAMESPACE, Client
-from kubeproof.conformance.conform.real.control_plane import ETCD, LOOPBACK, SERVER_DEFAULTS
-from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
+from kubeproof.conformance.conform.real_replay.client import API_SERVER, SYSTEM_NAMESPACE, Client
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD, LOOPBACK, SERVER_DEFAULTS
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import client as etcd
 from kubeproof.conformance.run.limits import Limits

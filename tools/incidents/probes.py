@@ -9,9 +9,9 @@ from contextlib import contextmanager
 from functools import partial
 from threading import Event
 
-from kubeproof.conformance.conform.real.client import API_SERVER, SYSTEM_NAMESPACE, Client
-from kubeproof.conformance.conform.real.control_plane import ETCD
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.client import API_SERVER, SYSTEM_NAMESPACE, Client
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.etcd import client as etcd
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES
 from kubeproof.impl.etcd.requests import AlarmRequest, AlarmType

@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import ETCD, LOOPBACK, Process
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD, LOOPBACK, Process
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 from tools.incidents.endpoints import CONFIGURATIONS
 from tools.incidents.kubelet import GROUPS, Pod

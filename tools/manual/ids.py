@@ -13,11 +13,11 @@ from kubeproof.conformance.commands.verify.designs import load_design
 from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
 from kubeproof.conformance.conform.components import COMPONENTS, PLANS
 from kubeproof.conformance.conform.corpus.result import SOME_CASES_AGREE
-from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
-from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS as OF_COMPONENTS
-from kubeproof.conformance.conform.excuses.hazards.scripts import HAZARDS_BY_SCRIPT
-from kubeproof.conformance.conform.excuses.hazards.shipped import HAZARDS_BY_PLAN
-from kubeproof.conformance.conform.excuses.races import RACES
+from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS as OF_COMPONENTS
+from kubeproof.conformance.conform.known_flaws.hazards.scripts import HAZARDS_BY_SCRIPT
+from kubeproof.conformance.conform.known_flaws.hazards.shipped import HAZARDS_BY_PLAN
+from kubeproof.conformance.conform.known_flaws.races import RACES
 from kubeproof.conformance.conform.store import needs, progress
 from kubeproof.conformance.explore.system import DEADLOCK
 from kubeproof.conformance.manifests import traffic
@@ -28,12 +28,12 @@ from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE
 from kubeproof.conformance.run.details.proof import STOPS_WRITING
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse
 from kubeproof.conformance.scenarios.scenario import read_comment
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS
-from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import SAME_AT_REST
-from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import SAME_DECISIONS
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import SAME_ANSWERS
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.checker import SAME_AT_REST
+from kubeproof.conformance.systems.kubernetes.recorded_responses.scheduler.checker import SAME_DECISIONS
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hypotheses import Hypothesis

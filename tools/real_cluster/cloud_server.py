@@ -9,8 +9,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock
 from typing import Any, get_args
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
-from kubeproof.conformance.systems.kubernetes.answers.controllers import checker
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers import checker
 from kubeproof.impl.cloud import Cloud, calls
 from kubeproof.impl.cloud.cloud import Refusal
 from kubeproof.impl.cloud.resources import Balancer, Instance

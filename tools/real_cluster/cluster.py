@@ -16,8 +16,8 @@ from pathlib import Path
 
 import urllib3
 
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import (
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import (
     ETCD,
     ETCD_FLAGS,
     LOOPBACK,
@@ -26,7 +26,7 @@ from kubeproof.conformance.conform.real.control_plane import (
     Process,
     make_server_flags,
 )
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.run.interruption import defer_signals

@@ -11,7 +11,7 @@ from threading import Thread
 from urllib3 import BaseHTTPResponse, HTTPConnectionPool
 from urllib3.exceptions import HTTPError
 
-from kubeproof.conformance.conform.real.client import JSON
+from kubeproof.conformance.conform.real_replay.client import JSON
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.watch import INITIAL_EVENTS_END, Event
 

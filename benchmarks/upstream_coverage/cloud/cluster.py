@@ -8,16 +8,16 @@ from contextlib import ExitStack
 from threading import Thread
 
 from benchmarks.upstream_coverage.counters import SAVE
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
-from kubeproof.conformance.conform.real.waiting import wait_for
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
+from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
-from kubeproof.conformance.systems.kubernetes.answers.controllers import checker
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import create_cloud, set_cloud
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import ClusterObject
-from kubeproof.conformance.systems.kubernetes.answers.controllers.nodes import HEALTHY, make_ready_condition
-from kubeproof.conformance.systems.kubernetes.answers.controllers.steps import CONTENT_TYPES, MERGE
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers import checker
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.cloud import create_cloud, set_cloud
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.names import ClusterObject
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.nodes import HEALTHY, make_ready_condition
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.steps import CONTENT_TYPES, MERGE
 from kubeproof.impl.client.conditions import with_conditions
 from kubeproof.impl.client.requests import NAMESPACES, NODES, SERVICES, Object
 from kubeproof.impl.client.times import timestamp

@@ -18,8 +18,12 @@ import yaml
 import kubeproof
 from benchmarks.upstream_coverage.cloud.cluster import PATHS, CloudCluster
 from benchmarks.upstream_coverage.counters import Case
-from kubeproof.conformance.systems.kubernetes.answers.controllers.cloud import encode_balancers, encode_call, encode_route
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import Names
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.cloud import (
+    encode_balancers,
+    encode_call,
+    encode_route,
+)
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.names import Names
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.cloud import nodes
 from kubeproof.impl.release import Release

@@ -36,8 +36,8 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Store
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, Decision, make_step_checker
-from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES, Decision, make_step_checker
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.excerpt import Oracle
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.disruption import BUDGETS, find_evicted
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS

@@ -16,9 +16,9 @@ from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.exploration import ExploredHazard, HazardAnswer, SearchSize
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.systems.kubernetes.harm.merging import AnswerRank, rank_answer
-from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
-from kubeproof.conformance.systems.kubernetes.harm.wording import list_grounds, state_causes, state_harm
+from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import AnswerRank, rank_answer
+from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import TRANSIENT
+from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import list_grounds, state_causes, state_harm
 
 OUTAGE = "outage"
 OF_FAULTS = ("two_leaders", OUTAGE)

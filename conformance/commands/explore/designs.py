@@ -17,7 +17,7 @@ from kubeproof.conformance.run.details.exploration import DesignViolation, Explo
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 
 DESCRIBE_WRITE = "describe this write in the design, and prove that again; a proof that omits it says nothing about Kubernetes"

@@ -51,7 +51,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes
+from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import state_causes
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

@@ -20,7 +20,7 @@ from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes
+from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import state_causes
 
 TIME_LIMIT_S = 60
 """The page takes no step meanwhile."""

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.properties import list_violated
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
-from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
+from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import merge_answers
 
 
 def describe_violations(result: Result) -> Iterator[Problem]:

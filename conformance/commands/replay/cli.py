@@ -1,8 +1,8 @@
 """`kubeproof replay`: runs a stored counterexample or simulation again.
 
 By default it runs on the code that produced it (scenarios/replay.py), and `holds` means that every event recurs. With `--real`,
-a counterexample of a failover is forced on real etcd and Kubernetes (conform/real/), to learn whether the finding is true of
-those or only of the reference.
+a counterexample of a failover is forced on real etcd and Kubernetes (conform/real_replay/), to learn whether the finding is true
+of those or only of the reference.
 """
 
 from __future__ import annotations

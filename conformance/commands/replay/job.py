@@ -33,7 +33,7 @@ def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
 
 
 def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
-    from kubeproof.conformance.conform.real.replay import RealCluster
+    from kubeproof.conformance.conform.real_replay.replay import RealCluster
     from kubeproof.conformance.run.interruption import interrupt_on_signals
 
     execution.resources.enter_context(interrupt_on_signals())

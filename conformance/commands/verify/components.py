@@ -91,7 +91,7 @@ COMPONENTS = (
         source="election/coordinator.py",
         specifications="coordinated_election",
         failover="coordinated-election-upgrade",
-        comparison="tests/conformance/conform/real/test_coordinated.py",
+        comparison="tests/conformance/conform/real_replay/test_coordinated.py",
     ),
     Component(
         name="scheduler",

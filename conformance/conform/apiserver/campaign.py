@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.apiserver.resources import BUILT_IN, CUSTOM, 
 from kubeproof.conformance.conform.apiserver.selectors import survey_selectors
 from kubeproof.conformance.conform.apiserver.survey import Survey, survey_reads, survey_writes
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.record.kubernetes.cleanup import JSON

@@ -23,8 +23,8 @@ from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.operations import PATCHES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.operations import PATCHES
 from kubeproof.impl.client.requests import Object
 
 NO_RESPONSE = 504

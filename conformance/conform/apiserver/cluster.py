@@ -22,8 +22,8 @@ import psutil
 from kubeproof.conformance.conform.apiserver.proxy import Proxy
 from kubeproof.conformance.conform.apiserver.resources import CUSTOM_DEFINITION, DEFINITIONS, GROUP
 from kubeproof.conformance.conform.components import HOW_TO_GET
-from kubeproof.conformance.conform.real.client import API_SERVER
-from kubeproof.conformance.conform.real.control_plane import (
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.control_plane import (
     ETCD_FLAGS,
     LOOPBACK,
     REQUEST_S,
@@ -31,7 +31,7 @@ from kubeproof.conformance.conform.real.control_plane import (
     Process,
     make_server_flags,
 )
-from kubeproof.conformance.conform.real.waiting import Inconclusive, wait_for
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd import client as store
 from kubeproof.conformance.record.etcd import server as etcd

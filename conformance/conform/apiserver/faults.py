@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.apiserver.probes import Probe
 from kubeproof.conformance.conform.apiserver.proxy import Disturbance
 from kubeproof.conformance.conform.apiserver.survey import Survey
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
-from kubeproof.conformance.conform.real.waiting import START_S, Inconclusive, wait_for
+from kubeproof.conformance.conform.real_replay.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.run.fault_commands import run_fault_command
 from kubeproof.impl.store.requests import CompactionRequest, RangeRequest

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from threading import Thread
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
 
 PREFACE_SIZE = 24
 HEADER_SIZE = 9

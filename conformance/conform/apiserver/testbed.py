@@ -22,7 +22,7 @@ from kubeproof.conformance.conform.apiserver.resources import NAMESPACES, Resour
 from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Informer, Stream, Watch
 from kubeproof.conformance.conform.apiserver.work import ATTEMPTS, Tally
 from kubeproof.conformance.conform.apiserver.writes import Change, State
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.kubernetes.cleanup import Cleanup, Found
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_release, name_resource, print_leftovers

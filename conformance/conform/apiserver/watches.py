@@ -23,7 +23,7 @@ from kubeproof.conformance.conform.apiserver.client import (
     reduce_body,
 )
 from kubeproof.conformance.conform.apiserver.journal import WATCH, Entry, Journal
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access

@@ -8,7 +8,7 @@ from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
-from kubeproof.conformance.conform.real.client import API_SERVER
+from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from kubeproof.conformance.operators.harness.record import find_witness
 from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
 from kubeproof.conformance.run.features import Feature, Support, merge_features

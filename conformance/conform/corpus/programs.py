@@ -10,7 +10,7 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.components import DEFAULTS, add_flags
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.corpus.traffic import Server
-from kubeproof.conformance.conform.real.control_plane import Process
+from kubeproof.conformance.conform.real_replay.control_plane import Process
 from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.operators.harness.environment import prepare_launch
 from kubeproof.conformance.operators.harness.inputs import Operator

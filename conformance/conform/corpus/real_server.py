@@ -12,11 +12,11 @@ from urllib3 import Timeout
 from urllib3.exceptions import HTTPError
 
 from kubeproof.conformance.conform.corpus.traffic import Traffic
-from kubeproof.conformance.conform.real.client import JSON
-from kubeproof.conformance.conform.real.control_plane import REQUEST_S, ControlPlane, start_control_plane
-from kubeproof.conformance.conform.real.gate import get_version
-from kubeproof.conformance.conform.real.proxy import Handler, Proxy
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.client import JSON
+from kubeproof.conformance.conform.real_replay.control_plane import REQUEST_S, ControlPlane, start_control_plane
+from kubeproof.conformance.conform.real_replay.gate import get_version
+from kubeproof.conformance.conform.real_replay.proxy import Handler, Proxy
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.corpus.case import SPAN_MAX_S

@@ -17,8 +17,8 @@ from kubeproof.conformance.conform.corpus.real_server import start_real_server
 from kubeproof.conformance.conform.corpus.reference_server import start_reference_server
 from kubeproof.conformance.conform.corpus.stage import Loss, Stage, Throttled, Unrecorded
 from kubeproof.conformance.conform.corpus.traffic import Server, Traffic, list_kinds
-from kubeproof.conformance.conform.real.control_plane import require_executables
-from kubeproof.conformance.conform.real.waiting import Inconclusive
+from kubeproof.conformance.conform.real_replay.control_plane import require_executables
+from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.run.english import format_count

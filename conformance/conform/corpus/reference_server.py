@@ -15,7 +15,7 @@ from threading import Event
 from typing import Any
 
 from kubeproof.conformance.conform.corpus.traffic import Traffic
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
@@ -23,10 +23,10 @@ from kubeproof.conformance.serve.credentials import generate_certificate, write_
 from kubeproof.conformance.serve.handler import Clock, Handler, read_timestamp
 from kubeproof.conformance.serve.https import TlsFiles, format_listener_url, listen, serve_https
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.corpus.families import Family
 from kubeproof.conformance.systems.kubernetes.corpus.reference import find_controllers, list_writes, make_settings
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver import run_events
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.manager import ControllerManager

@@ -50,12 +50,12 @@ from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES, CaseMismatch
 from kubeproof.conformance.systems.kubernetes.corpus.families import CLEAN_UP_FLAG, FAMILIES, FLAGS
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
+from kubeproof.conformance.systems.kubernetes.recorded_responses.comparing import Agreement
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.release import Release

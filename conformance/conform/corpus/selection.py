@@ -9,13 +9,13 @@ from kubeproof.conformance.conform.components import Component
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.files import get_shipped_path, read_shipped
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.lines import Header, LineReader
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
 from kubeproof.impl.control_plane.names import SCHEDULER, find_flag_names
 
 CORPUS = "corpus"

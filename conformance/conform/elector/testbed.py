@@ -14,7 +14,7 @@ from typing import Any
 from kubeproof.conformance.conform.elector.locks import DURATION, RESOURCES, LockFormat, read_spec, recognise_lock
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Action, Arguments, Event, Record, Timers
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.generated.plan import demand_family
 from kubeproof.conformance.conform.generated.trial import REPLAYS
+from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_conditions
 from kubeproof.conformance.operators.demands import list_used_options
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT

@@ -22,12 +22,12 @@ from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
-from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.generated.faults import choose_tests
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
 from kubeproof.conformance.conform.generated.trial import Investigator, Suspicion, Trial, measure_processor_s
+from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR_MAX
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options

@@ -12,9 +12,9 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.conform.excuses.bugs import KNOWN_BUGS
-from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
-from kubeproof.conformance.conform.excuses.scene import Scene, excuse_findings
+from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
+from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS
+from kubeproof.conformance.conform.known_flaws.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED, list_findings
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Operator

@@ -15,14 +15,14 @@ from pathlib import Path
 from msgspec import UNSET
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, build_replay_command
-from kubeproof.conformance.conform.excuses.hazards.conditions import list_conditions
-from kubeproof.conformance.conform.excuses.hazards.general import HAZARDS
-from kubeproof.conformance.conform.excuses.scene import Scene
 from kubeproof.conformance.conform.generated.accounting import account_for_campaign
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign, Generation, Group, list_families
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.upstream import format_plan, write_report
+from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_conditions
+from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS
+from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.conform.result import KIND, describe_difference
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.groups import explain_group

@@ -17,13 +17,13 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_operator
 from kubeproof.conformance.conform.components import find_version, get_batching_s
-from kubeproof.conformance.conform.excuses.scene import identify_release
 from kubeproof.conformance.conform.explanations import EXPLAINED, NOT_MODELLED, explain_record
 from kubeproof.conformance.conform.generated.drawing import draw, make_entropy
 from kubeproof.conformance.conform.generated.excusing import REWRITES_MAX, check_record
 from kubeproof.conformance.conform.generated.grammar import Family, build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
+from kubeproof.conformance.conform.known_flaws.scene import identify_release
 from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.conform.tester import add_refinement
 from kubeproof.conformance.conform.versions import Unsupported, has_reference, require_features

@@ -5,7 +5,7 @@ justified by the stored objects, or by an earlier state that the controller's in
 actors are not checked.
 
 checking.py is the entry point. It asks the history of the test which caches were possible. The oracles that decide about each
-write are in systems/kubernetes/oracles/.
+write are in systems/kubernetes/refinement/real_writes/.
 
 These specifications of the control plane cannot be checked on the writes of a test:
 

@@ -1,6 +1,6 @@
 """Checks the writes of one test of `kubeproof conform` against the formal specifications of the tested controllers.
 
-Each write is checked on its own (systems/kubernetes/oracles/). If the current objects do not justify it, the stale
+Each write is checked on its own (systems/kubernetes/refinement/real_writes/). If the current objects do not justify it, the stale
 states that the controller's cache may have had are tried. A rejection with a *caveat*, such as a feature that the specification
 does not model, counts as unchecked and not as violated.
 """
@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Version
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import (
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import (
     DISRUPTION_CONTROLLER,
     ORACLES,
     Decider,
@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.oracles.deciding import (
     is_accounted_for,
     relabel,
 )
-from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.excerpt import Oracle
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 
 

@@ -23,7 +23,7 @@ from kubeproof.conformance.conform.store.probe import (
 )
 from kubeproof.conformance.conform.store.writes import decode_conflict
 from kubeproof.conformance.run.acceptance import is_accepting
-from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.impl.store.requests import TxnResponse
 
 RACES = 15

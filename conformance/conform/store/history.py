@@ -30,7 +30,7 @@ from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.histories.subjects import HEADER_REVISION, LINEARIZABLE, MONOTONE
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 NEED_OF = {
     LINEARIZABLE: LINEARIZABLE,

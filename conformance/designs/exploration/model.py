@@ -9,7 +9,7 @@ from kubeproof.conformance.designs.exploration.narration import describe, narrat
 from kubeproof.conformance.designs.exploration.samples import Samples
 from kubeproof.conformance.designs.exploration.system import FAULT, Bounds, DesignedSystem, State
 from kubeproof.conformance.explore.system import Model, Property
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.typed_store import Kind
 from kubeproof.models.typed_store.decisions import Origin

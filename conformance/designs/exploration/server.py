@@ -13,7 +13,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.designs.exploration.store import Change, Folder, Store, Stores, Version, find_folder
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.dynamic.plugins import CONFIGURED_BY

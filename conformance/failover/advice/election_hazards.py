@@ -17,7 +17,7 @@ FAULTS = {
 def list_election_hazards(components: Iterable[str]) -> Iterator[FailoverHazard]:
     """Yield the hazards of the components whose leaders a failure makes the API server elect."""
     for component in components:
-        from kubeproof.conformance.systems.coordinated.properties import HAZARDS  # Most clusters need no model checker.
+        from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS  # Most clusters need no model checker.
 
         for name, faults in FAULTS.items():
             command = f"kubeproof explore coordinated-election --set component={component} fault={faults} --forbid {name}"

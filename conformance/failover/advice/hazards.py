@@ -14,8 +14,8 @@ from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.model.failover import faults
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import Survey, survey_hazards
+from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import Survey, survey_hazards
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 

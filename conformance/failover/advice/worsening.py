@@ -63,7 +63,7 @@ def find_added_hazard(before: ClusterSpec, after: ClusterSpec, limits: Limits) -
         return ""
     # The model of failover takes a while to import.
     from kubeproof.conformance.failover.advice.hazards import survey_workloads
-    from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
+    from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import TRANSIENT
 
     old, new = (survey_workloads(spec, spec.list_failures(1), limits).hazards for spec in (before, after))
     limits.check()  # A survey that a limit has stopped may lack a hazard.

@@ -27,7 +27,7 @@ from kubeproof.conformance.failover.inputs.membership import Members
 from kubeproof.conformance.failover.inputs.periods import Period, find_overlaps
 from kubeproof.conformance.failover.inputs.records import ETCD
 from kubeproof.conformance.failover.inputs.steps import ATTEMPT_S, Action, Step
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 
 HEALTH_INTERVAL_S = 5.0
 """A member counts as connected once it has been for so long."""

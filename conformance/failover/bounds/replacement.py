@@ -20,8 +20,8 @@ from kubeproof.conformance.failover.inputs.periods import Period, drop_past, fin
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, KUBELET, Timers
 from kubeproof.conformance.failover.inputs.workloads import Profile
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
+from kubeproof.conformance.systems.kubernetes.node_losses import compute_eviction_rates
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.outages import compute_eviction_rates
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 

@@ -38,7 +38,7 @@ from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETC
 from kubeproof.conformance.run.details.failover import LatencyEffects
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import READINESS_S
 from kubeproof.impl.etcd.server import REQUEST_TIMEOUT_MS

@@ -15,7 +15,7 @@ from kubeproof.conformance.failover.inputs.records import ELECTED, ENDPOINT, ETC
 from kubeproof.conformance.failover.inputs.steps import Action, Step
 from kubeproof.conformance.run.configuration import Keys, reject_key
 from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VARIANTS_MAX = 1000

@@ -34,10 +34,10 @@ from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.node_losses import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.unschedulable import shorten_scheduler_message
-from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of
 from kubeproof.impl.scheduler.plugins.spread_constraints import constraints_of

@@ -19,5 +19,5 @@ table           has the table of outages check the other keys of a description
 fixes           tries changes of the files against the hazards
 result          the entry point
 
-systems/kubernetes/shrinking makes each workload small.
+systems/kubernetes/workload_reduction makes each workload small.
 """

@@ -11,13 +11,13 @@ from kubeproof.conformance.failover.search.running import SearchResult
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.scenarios.idle_settings import list_built_in_objects
-from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
-from kubeproof.conformance.systems.coordinated.properties import ONE_LEADER
+from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS as ELECTION_HAZARDS
+from kubeproof.conformance.systems.coordinated_election.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, demand_invariant, has_subject
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.shrinking.omissions import PINNED_POD
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS
+from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import KINDS
 
 
 def account_for_hazards(

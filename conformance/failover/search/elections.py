@@ -13,8 +13,8 @@ from kubeproof.conformance.failover.inputs.flags import split_gates
 from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import ELECTED
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
-from kubeproof.conformance.systems.coordinated.model import FIXES, SYSTEM
-from kubeproof.conformance.systems.coordinated.properties import HAZARDS, ONE_LEADER
+from kubeproof.conformance.systems.coordinated_election.model import FIXES, SYSTEM
+from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS, ONE_LEADER
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 

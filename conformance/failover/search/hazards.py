@@ -10,8 +10,8 @@ from collections.abc import Iterable
 
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.model.failover.given import EVICTION, SCALING
-from kubeproof.conformance.systems.kubernetes.shrinking.omissions import PINNED_POD
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, UserWorkload, get_job_spec
 
 OF_DELETED_OWNERS = {"deleted_orphan": "orphan-deletion", "remaining_dependent": "foreground-deletion"}
 """Any workload has these hazards once it is deleted, which happens only to these built-in ones."""

@@ -43,7 +43,13 @@ from kubeproof.conformance.systems.kubernetes.model.failover.simplifications imp
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UNMODELLED_IN_JOBS, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import (
+    JOBS,
+    KINDS,
+    UNMODELLED_IN_JOBS,
+    UserWorkload,
+    get_job_spec,
+)
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement
 from kubeproof.impl.controllers.deployment_status import NO_DEADLINE

@@ -26,7 +26,7 @@ from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
-from kubeproof.conformance.systems.kubernetes.harm.merging import merge_answers
+from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import merge_answers
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import RESTORE
 from kubeproof.conformance.systems.kubernetes.model.failover.given import NAME
 

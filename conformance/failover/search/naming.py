@@ -20,7 +20,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.items import NEW, OLD
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import UserWorkload, escape_name, get_job_spec
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import UserWorkload, escape_name, get_job_spec
 
 
 def use_own_names(searched: SearchResult, cluster: ClusterFiles) -> SearchResult:

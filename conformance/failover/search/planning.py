@@ -42,8 +42,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATI
 from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
-from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec, omit_names
+from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, UserWorkload, get_job_spec, omit_names
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 
 REPLICAS_MAX = 5

@@ -45,7 +45,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import KINDS
 from kubeproof.impl.release import Release
 
 

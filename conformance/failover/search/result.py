@@ -34,15 +34,15 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.coordinated.properties import HAZARDS as ELECTION_HAZARDS
-from kubeproof.conformance.systems.coordinated.properties import PERMANENT
+from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS as ELECTION_HAZARDS
+from kubeproof.conformance.systems.coordinated_election.properties import PERMANENT
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
-from kubeproof.conformance.systems.kubernetes.shrinking.omissions import PINNED_POD
+from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD
 
 STATES_MAX = 150_000
 """A size without which a search has no verdict stops here, unless the user sets `replicas` or a time limit."""

@@ -8,7 +8,7 @@ from kubeproof.conformance.failover.inputs.plane import Plane
 from kubeproof.conformance.failover.inputs.records import BUNDLED, ELECTED, ENDPOINT, ETCD, KUBELET
 from kubeproof.conformance.failover.simulation.addresses import Session
 from kubeproof.conformance.failover.simulation.plane import Goal, SimulatedPlane
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.client.requests import create

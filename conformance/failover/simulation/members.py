@@ -14,7 +14,7 @@ from typing import Any
 from kubeproof.conformance.failover.inputs.faults import Fault
 from kubeproof.conformance.failover.inputs.steps import ATTEMPT_S, Action, Step
 from kubeproof.conformance.failover.simulation.idling import QuiescentMember
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.endpoint import is_serving
 from kubeproof.impl.control_plane.machine import Connections, Machine, Process
 from kubeproof.impl.control_plane.messages import StoreAnswer, StoreCall

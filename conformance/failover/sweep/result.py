@@ -46,8 +46,8 @@ from kubeproof.conformance.systems.kubernetes.invariants.presence import collect
 from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, Activity
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.discovery import discover_owners
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, KINDS, UserWorkload
+from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, KINDS, UserWorkload
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.manifests import replicated
 from kubeproof.impl.node.machine import CAPACITY

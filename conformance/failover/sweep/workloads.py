@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.observer import upd
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import JOBS, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, UserWorkload, get_job_spec
 from kubeproof.impl.cloud.provisioner import DRIVER, STANDARD
 from kubeproof.impl.control_plane.manifests import SILENT
 from kubeproof.impl.controllers.volume_binder import DEFAULT_CLASSES

@@ -1,6 +1,6 @@
 """The losses of nodes after which Kubernetes does not repair a workload: the control plane stops, or a zone's evictions do.
 
-The rules are those of kubernetes/outages.py. They make the search tell more nodes apart, so `can_happen` first counts
+The rules are those of kubernetes/node_losses.py. They make the search tell more nodes apart, so `can_happen` first counts
 whether an event can lose enough nodes. Mostly it cannot.
 """
 
@@ -12,10 +12,10 @@ from collections.abc import Collection, Sequence
 from kubeproof.conformance.manifests.cluster.capacity import ZONE
 from kubeproof.conformance.manifests.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.events import Stage
+from kubeproof.conformance.systems.kubernetes.node_losses import compute_eviction_rates, find_control_plane, has_majority
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
-from kubeproof.conformance.systems.kubernetes.outages import compute_eviction_rates, find_control_plane, has_majority
 from kubeproof.impl.controllers.node_lifecycle import EVICTING
 from kubeproof.impl.controllers.node_taints import has_taint, taints_of
 from kubeproof.impl.controllers.zones import EXCLUDED, zone_of

@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
 from kubeproof.conformance.manifests.search.census import take_census
 from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import OBJECT
 from kubeproof.conformance.systems.kubernetes.invariants.listings import ignores_deleted_pods, keeps_ready_pods

@@ -57,8 +57,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.listings import may_list
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
+from kubeproof.conformance.systems.kubernetes.node_losses import is_removed_without_kubelet
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
-from kubeproof.conformance.systems.kubernetes.outages import is_removed_without_kubelet
 from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.controllers.taint_eviction import tolerance_s
 

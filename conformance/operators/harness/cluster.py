@@ -42,9 +42,9 @@ from kubeproof.conformance.serve.components import Components, assemble_control_
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.objects.fields import has
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served, Write, identify_actor
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver import run_events
 from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of

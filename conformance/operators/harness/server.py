@@ -15,8 +15,8 @@ from contextvars import ContextVar
 from typing import NamedTuple, cast
 
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite
-from kubeproof.conformance.systems.kubernetes.host.events import Decoder
-from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.events import Decoder
+from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
 from kubeproof.impl.apiserver import messages

@@ -24,7 +24,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import apply, require_address, sort_for_apply
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE

@@ -16,7 +16,7 @@ from kubeproof.conformance.record.etcd.client import JSON, Client, Failed, HashR
 from kubeproof.conformance.record.etcd.maintenance_traffic import MaintenanceTraffic
 from kubeproof.conformance.record.etcd.server import STOP_S, EtcdFailed, run_etcd_cluster, select_flags
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
-from kubeproof.conformance.systems.store.answers.reading import parse_release_line
+from kubeproof.conformance.systems.store.recorded_responses.reading import parse_release_line
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import Version
 

@@ -24,9 +24,9 @@ import msgspec
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import convert_any_request, convert_watch_request
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_any_request, convert_watch_request
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 from kubeproof.impl.etcd import requests as etcd
 from kubeproof.impl.etcd.protobuf import decode, encode, encode_alternative
 from kubeproof.impl.store import requests as store

@@ -20,7 +20,7 @@ from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.members import Members
 from kubeproof.conformance.record.etcd.watcher import IDLE_S, RETRY_S, mark_cancellation
 from kubeproof.conformance.record.etcd.workload import Workload
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 from kubeproof.impl.store.requests import INVALID_WATCH_ID, WatchCancelRequest, WatchResponse
 
 BALLAST = 100

@@ -22,11 +22,11 @@ import msgspec
 from kubeproof.conformance.record.etcd.client import JSON, Client, Stream
 from kubeproof.conformance.record.etcd.server import Member
 from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import convert_watch_request, convert_watch_response
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
-from kubeproof.conformance.systems.store.answers.replay import Replay
-from kubeproof.conformance.systems.store.answers.watching import Step, WatchedStream
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_watch_request, convert_watch_response
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses.replay import Replay
+from kubeproof.conformance.systems.store.recorded_responses.watching import Step, WatchedStream
 from kubeproof.impl.store import StorePanic
 from kubeproof.impl.store.requests import WatchResponse
 

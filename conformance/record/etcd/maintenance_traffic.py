@@ -13,8 +13,8 @@ import msgspec
 
 from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.conformance.record.etcd.traffic import END, SAFE_TTL_S, MethodAndRequest, OddTraffic
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import convert_request
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_request
 from kubeproof.impl.store import StoreError, Version
 from kubeproof.impl.store.bugs import NO_BUGS, Bugs
 from kubeproof.impl.store.validation import MAX_TXN_OPS, Validator

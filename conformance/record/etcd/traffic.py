@@ -2,7 +2,7 @@
 
 `Traffic` is the ordinary workload of `kubeproof record etcd`. `OddTraffic` adds invalid requests and edge cases, for
 differential testing, and `TimedTraffic` adds what only a concurrent history can check. Requests are in the JSON format of
-store/answers/recorded.py, and depend only on the seed and on earlier responses.
+store/recorded_responses/recorded.py, and depend only on the seed and on earlier responses.
 
 Two restrictions keep the responses to the first two deterministic. No lease ever expires: TTLs are at least 10^6 s, and a
 shorter lease is revoked by the next request. And there are at most 12 keys, because up to that number etcd's sort is stable

@@ -17,8 +17,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.collection import list_items, replace_items
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.collection import list_items, replace_items
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.selectors import InvalidSelector, parse_fields, parse_labels
 

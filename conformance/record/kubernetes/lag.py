@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Cause
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 
 
 class _Cache(NamedTuple):

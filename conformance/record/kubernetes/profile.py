@@ -17,8 +17,8 @@ from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.reach import requests_fixed_address
 from kubeproof.conformance.record.kubernetes.runner import SERVICE_PREFIX
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 
 _NAMESPACE = "kubeproof-profile"
 _OWN = f"{NAMESPACES}/{_NAMESPACE}"

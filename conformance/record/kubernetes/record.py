@@ -45,8 +45,8 @@ from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.run.progress import hide_progress, show_progress
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Cause
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import ApiChecker, ApiHeader, Exchange
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 
 EVERYDAY = str(Path(__file__).with_name("everyday.ndjson"))
 """A short request script, whose responses do not depend on controllers."""

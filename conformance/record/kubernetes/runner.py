@@ -23,9 +23,12 @@ from kubeproof.conformance.record.kubernetes.retries import RETRY_S, TRANSIENT
 from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import UnresolvedReference, resolve_references
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.discovery import normalize_entries
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.references import (
+    UnresolvedReference,
+    resolve_references,
+)
 
 JSON = "application/json"
 COLLECTION = re.compile(r"(?:/api/v1|/apis/[^/]+/[^/]+)(?:/namespaces/(?P<namespace>[^/]+))?/(?P<plural>[^/]+)")

@@ -10,7 +10,7 @@ from msgspec import structs
 from kubeproof.conformance.histories.explain import minimize_conflict
 from kubeproof.conformance.record.kubernetes.cleanup import NAMESPACES
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import REFERENCE
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.references import REFERENCE
 
 ATTEMPTS_MAX = 30
 

@@ -37,7 +37,7 @@ from msgspec import Struct, field
 
 from kubeproof.conformance.run.ndjson import LineDecoder, explain_validation_error, read_blocks, split_first_line
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 
 ANSWERS = ("code", "answer", "message", "warnings", "skipped", "failure", "ended", "foreign", "unconfirmed", "script")
 """The fields of a line that come from the server."""

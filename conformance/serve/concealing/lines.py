@@ -15,9 +15,9 @@ from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.serve.concealing.messages import conceal_request, conceal_response, conceal_review, find_kind
 from kubeproof.conformance.serve.concealing.values import Values
 from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body, encode_trace_body
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, Placeholders
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.bodies import decode_trace_body, encode_trace_body
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.webhook_calls import SUCCESS
 

@@ -15,7 +15,7 @@ from itertools import count
 from typing import Any
 
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 from kubeproof.impl.etcd.requests import Request, Response
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import (

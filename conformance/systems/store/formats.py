@@ -1,7 +1,7 @@
 """Registers the format `etcd-answers` with `kubeproof check`.
 
 Such a file has a sequence of requests to one real etcd server, with its responses. They are replayed on the reference store and
-compared (answers/). The checker is imported only when such a file is found.
+compared (recorded_responses/). The checker is imported only when such a file is found.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from kubeproof.conformance.run.signatures import Signature
 
 
 def _open_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> tuple[Reader, Checker]:
-    from kubeproof.conformance.systems.store.answers import AnswersChecker, AnswersReader
+    from kubeproof.conformance.systems.store.recorded_responses import AnswersChecker, AnswersReader
 
     answers = AnswersReader(path, blocks, limits)
     return answers, AnswersChecker(answers.recording)

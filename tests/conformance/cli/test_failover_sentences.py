@@ -11,7 +11,7 @@ from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
-from kubeproof.conformance.systems.coordinated.properties import LEADER_RETURNS, ONE_LEADER
+from kubeproof.conformance.systems.coordinated_election.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.election.takeover import TAKEN_OVER
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
 

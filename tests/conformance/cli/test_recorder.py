@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.recorders import RECORDERS
+from kubeproof.conformance.raft_instrumentation import RECORDERS
 from tests import commands
 
 

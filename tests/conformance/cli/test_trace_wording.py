@@ -15,8 +15,8 @@ from kubeproof.conformance.record.etcd.command import _summarize
 from kubeproof.conformance.report.requests import describe_api_event
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import ResponseMismatch
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Difference
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import ResponseMismatch
 from kubeproof.conformance.workers.interruptions import make_gap
 from tests.commands import run
 

@@ -21,7 +21,7 @@ from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.control_plane.names import ACCOUNTS
@@ -41,7 +41,7 @@ def test_a_plan_has_a_title_a_goal_and_hazards_of_real_properties(component, pat
 
     plan = read_plan(str(path))
     assert plan.replaces
-    assert not plan.hazards, "they would excuse any violation: add them to conform/excuses/hazards/shipped.py"
+    assert not plan.hazards, "they would excuse any violation: add them to conform/known_flaws/hazards/shipped.py"
     assert all(map(component.can_replace, plan.replaces))
     assert any(invariant.is_eventual for invariant in plan.invariants)
 

@@ -13,8 +13,8 @@ from kubeproof.conformance.operators.harness.replacement import Replacement, rea
 from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.systems.kubernetes.explain.budget import Budget
-from kubeproof.conformance.systems.kubernetes.explain.journal import POSTPONED, list_calls
+from kubeproof.conformance.systems.kubernetes.write_validation.budget import Budget
+from kubeproof.conformance.systems.kubernetes.write_validation.journal import POSTPONED, list_calls
 from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED, Release

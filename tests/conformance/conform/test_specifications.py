@@ -10,7 +10,7 @@ from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, RecordedWrite
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, labels, name, node_of, uid
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 
 NEW_TEMPLATE = {"spec": {"containers": [{"name": "c", "image": "app:2"}]}}

@@ -1,19 +1,19 @@
 """The reference breaks each rule about the true state in the plan that ships for it, and only as its hazard says.
 
-The real controller manager does so in the recordings of excuses/test_hazards.py.
+The real controller manager does so in the recordings of known_flaws/test_hazards.py.
 """
 
 import json
 
 import pytest
 
-from kubeproof.conformance.conform.excuses.scene import excuse_findings
+from kubeproof.conformance.conform.known_flaws.scene import excuse_findings
 from kubeproof.conformance.conform.reference import make_reference_command
 from kubeproof.conformance.conform.tester import add_refinement, list_findings
 from kubeproof.conformance.conform.true_state import check_true_state
 from kubeproof.conformance.operators.harness.inputs import OperatorTest
-from tests.conformance.conform.excuses.hazard_runs import load_plan
-from tests.conformance.conform.excuses.recording import Recording
+from tests.conformance.conform.known_flaws.hazard_runs import load_plan
+from tests.conformance.conform.known_flaws.recording import Recording
 from tests.conformance.conform.reference_runs import patch, run, workload
 
 RECORDINGS = {

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.conform.real.control_plane import start_control_plane
+from kubeproof.conformance.conform.real_replay.control_plane import start_control_plane
 from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from kubeproof.conformance.run.limits import Limits

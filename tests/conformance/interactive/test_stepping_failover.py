@@ -9,7 +9,7 @@ from contextlib import chdir
 import pytest
 
 import kubeproof
-from kubeproof.conformance.conform.real.counterexample import read_counterexample
+from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.interactive import documented

@@ -6,7 +6,7 @@ from random import Random
 import pytest
 
 import kubeproof
-from kubeproof.conformance.conform.real.counterexample import read_counterexample
+from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
 from kubeproof.conformance.failover.bounds.bounds import Bounds
 from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
 from kubeproof.conformance.failover.inputs.steps import Action as Verb

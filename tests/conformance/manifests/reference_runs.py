@@ -11,8 +11,8 @@ from collections.abc import Iterator, Sequence
 from random import Random
 
 from kubeproof.conformance.manifests.cluster.api import find_resource
-from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
-from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
+from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.settings import Settings

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubeproof.conformance.conform.real.client import MERGE_PATCH
-from kubeproof.conformance.conform.real.control_plane import start_control_plane
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH
+from kubeproof.conformance.conform.real_replay.control_plane import start_control_plane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version

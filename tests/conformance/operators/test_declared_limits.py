@@ -40,7 +40,7 @@ def test_each_limit_of_a_fault_is_described():
 def test_each_time_and_maximum_is_declared_or_ends_nothing(package):
     constants = set()
     for path in (ROOT / package).rglob("*.py"):
-        if not path.is_relative_to(ROOT / "conform" / "real"):  # That is `kubeproof replay --real`.
+        if not path.is_relative_to(ROOT / "conform" / "real_replay"):  # That is `kubeproof replay --real`.
             constants |= {f"{path.stem}.{name}" for name in re.findall(r"(?m)^(\w+_(?:S|MAX)) = \d", path.read_text())}
     source = (ROOT / package / "limits.py").read_text().replace(" import ", ".")
     declared = set(re.findall(r"\w+\.[A-Z_]+\b", source))

@@ -10,7 +10,7 @@ from kubeproof.conformance.conform.responses import SHIPPED
 from kubeproof.conformance.record.kubernetes import runner
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
 from kubeproof.conformance.record.kubernetes.record import record
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.discovery import normalize_entries
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.discovery import normalize_entries
 from kubeproof.impl.release import SUPPORTED
 from tests.conformance.serve.server import served
 from tests.timing import TIMEOUT_S

@@ -19,9 +19,9 @@ import pytest
 from kubeproof.conformance.record.etcd.client import JSON, Client
 from kubeproof.conformance.record.etcd.server import Member, find, make_etcd_environment, run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import Traffic
-from kubeproof.conformance.systems.store.answers.reading import parse_release_line
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
-from kubeproof.conformance.systems.store.answers.replay import Replay
+from kubeproof.conformance.systems.store.recorded_responses.reading import parse_release_line
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses.replay import Replay
 from kubeproof.impl.etcd import backup
 from kubeproof.impl.store import Backend, Server
 from kubeproof.impl.store.requests import WatchCreateRequest

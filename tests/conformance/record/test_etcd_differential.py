@@ -19,8 +19,8 @@ from kubeproof.conformance.record.etcd.differential import CREATE, Differential,
 from kubeproof.conformance.record.etcd.server import read_etcd_version as binary_version
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic
-from kubeproof.conformance.systems.store.answers.reading import parse_release_line
-from kubeproof.conformance.systems.store.answers.replay import Replay
+from kubeproof.conformance.systems.store.recorded_responses.reading import parse_release_line
+from kubeproof.conformance.systems.store.recorded_responses.replay import Replay
 from kubeproof.impl.store import Version, WatchHub
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import WatchResponse

@@ -9,9 +9,9 @@ import pytest
 
 from kubeproof.conformance.record.etcd.maintenance_traffic import MaintenanceTraffic, may_change_a_key_twice
 from kubeproof.conformance.record.etcd.traffic import SAFE_TTL_S
-from kubeproof.conformance.systems.store.answers.convert import convert_any_request
-from kubeproof.conformance.systems.store.answers.recorded import AnyExchange
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_any_request
+from kubeproof.conformance.systems.store.recorded_responses.recorded import AnyExchange
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 from kubeproof.impl.etcd.sole_member import SoleMember
 from kubeproof.impl.store import Options, Server, StoreError, Version, as_released
 

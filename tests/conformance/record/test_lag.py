@@ -5,8 +5,8 @@ import pytest
 from kubeproof.conformance.record.kubernetes.lag import find_lags
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step
 from kubeproof.conformance.run.features import Consequence
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.causes import Cause
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 
 OWN = "/api/v1/namespaces/story"
 LIMITS = f"POST {OWN}/limitranges"

@@ -22,7 +22,7 @@ from kubeproof.conformance.record.kubernetes.record import record as record_stor
 from kubeproof.conformance.record.kubernetes.record import record_scripts
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step, read_request_scripts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import Script
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 from tests.conformance.serve.server import PROGRAM, served
 from tests.timing import TIMEOUT_S, wait_until
 

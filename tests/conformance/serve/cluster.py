@@ -10,7 +10,7 @@ from typing import Any
 from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import Options
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.run_events import Options
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.metadata import later

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.conform.real.control_plane import make_server_flags
+from kubeproof.conformance.conform.real_replay.control_plane import make_server_flags
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from kubeproof.conformance.serve.credentials import generate_certificate, write_kubeconfig
 from tests.timing import TIMEOUT_S

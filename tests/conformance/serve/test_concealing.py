@@ -22,8 +22,8 @@ from kubeproof.conformance.serve.concealing.lines import ConcealedHistory, Conce
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.recording import Recording
 from kubeproof.conformance.systems.etcd import recording as etcd
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import Options
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.run_events import Options
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, LiveCluster, LiveOptions
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.impl.apiserver.alone import Alone

@@ -278,7 +278,7 @@ def test_a_stale_cache_justifies_a_write_within_the_assumed_lag(tmp_path: Path, 
     assert 20 <= lag_s <= 30
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=5).property == "replicas_not_exceeded"
     assert check_file(str(tmp_path / "run"), None, Limits(), cache_lag_s=lag_s).verdict is Verdict.HOLDS
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.answers.apiserver.run.SPARE_WRITES", 0)
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.run.SPARE_WRITES", 0)
     assert "a very stale cache may explain" in check_file(str(tmp_path / "run"), None, Limits()).message
 
 

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.journal import FILE, Journal
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import Options
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.run_events import Options
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
 from tests.conformance.serve.server import served

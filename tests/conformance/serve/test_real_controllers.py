@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.answers.controllers.names import ClusterObject, Names
+from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.names import ClusterObject, Names
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
 from tests.conformance.serve.server import Cluster, served
 

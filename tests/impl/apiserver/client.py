@@ -9,7 +9,7 @@ from functools import cache
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import OPEN, Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import AS_RELEASED, Bugs

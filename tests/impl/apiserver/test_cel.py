@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.cel.authorizer import AUTHORIZER, Authorizer, Check, Decision
 from kubeproof.impl.apiserver.cel.programs import Budget, compile_
 from kubeproof.impl.apiserver.cel.syntax import CompileError

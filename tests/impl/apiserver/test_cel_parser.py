@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.cel.estimates import estimated_cost
 from kubeproof.impl.apiserver.cel.parser import HEIGHT_MAX, NESTING_MAX, parse
 from kubeproof.impl.apiserver.cel.programs import Budget, compile_

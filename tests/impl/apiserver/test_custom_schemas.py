@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.custom import schemas
 from kubeproof.impl.apiserver.custom.conformity import Conformity
 

@@ -256,7 +256,7 @@ def test_a_server_without_libraries_says_what_it_skips() -> None:
 
 
 def test_libraries_are_imported_on_first_use() -> None:
-    libraries = "kubeproof.conformance.systems.kubernetes.host.libraries"
+    libraries = "kubeproof.conformance.systems.kubernetes.in_process.libraries"
     code = f"import sys, {libraries}, kubeproof.impl.apiserver.alone; print(*sys.modules)"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
     assert not {"re2", "kubeproof.impl.apiserver.cel.programs"} & {*modules}

@@ -19,8 +19,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager
 from itertools import count
 
-from kubeproof.conformance.conform.real.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
-from kubeproof.conformance.conform.real.control_plane import ETCD, ETCD_FLAGS, ControlPlane
+from kubeproof.conformance.conform.real_replay.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
+from kubeproof.conformance.conform.real_replay.control_plane import ETCD, ETCD_FLAGS, ControlPlane
 from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits

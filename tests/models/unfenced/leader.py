@@ -9,7 +9,7 @@ from contextlib import ExitStack
 
 from urllib3 import HTTPSConnectionPool
 
-from kubeproof.conformance.conform.real.control_plane import LOOPBACK, REQUEST_S, ControlPlane, Process
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, REQUEST_S, ControlPlane, Process
 from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.impl.client.requests import Object, Resource

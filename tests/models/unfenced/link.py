@@ -13,9 +13,9 @@ from urllib.parse import parse_qsl, urlencode
 
 from urllib3 import HTTPConnectionPool
 
-from kubeproof.conformance.conform.real.client import JSON
-from kubeproof.conformance.conform.real.gate import NO_RESPONSE
-from kubeproof.conformance.conform.real.proxy import FORWARDED_HEADERS, Handler, Proxy
+from kubeproof.conformance.conform.real_replay.client import JSON
+from kubeproof.conformance.conform.real_replay.gate import NO_RESPONSE
+from kubeproof.conformance.conform.real_replay.proxy import FORWARDED_HEADERS, Handler, Proxy
 from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client import requests

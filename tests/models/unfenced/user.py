@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime
 
-from kubeproof.conformance.conform.real.client import MERGE_PATCH, Client
+from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH, Client
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, name
 from kubeproof.impl.client.requests import JOBS, NODES, PODS, Object, Resource
 from tests.timing import wait_until

@@ -10,8 +10,8 @@ from threading import RLock, Thread
 
 from urllib3.exceptions import HTTPError
 
-from kubeproof.conformance.conform.real.client import Client
-from kubeproof.conformance.conform.real.gate import get_version
+from kubeproof.conformance.conform.real_replay.client import Client
+from kubeproof.conformance.conform.real_replay.gate import get_version
 from kubeproof.conformance.record.kubernetes.client import stream_lines
 from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.impl.client.requests import Object

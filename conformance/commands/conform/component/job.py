@@ -28,8 +28,8 @@ from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.run.progress import show_progress
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
-from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.conformance.workers.processes import Supervisors
 
 

@@ -21,10 +21,10 @@ from kubeproof.conformance.conform.cluster.checker.results import CHECKER, Found
 from kubeproof.conformance.conform.cluster.trace.periods import has_global_versions, list_periods
 from kubeproof.conformance.conform.cluster.trace.sharing import find_shared_uids, separate_uids
 from kubeproof.conformance.conform.cluster.trace.trace import Rest, Trace, reject_line
-from kubeproof.conformance.conform.excuses.races import RACES
-from kubeproof.conformance.conform.excuses.scene import Scene, parse_version
 from kubeproof.conformance.conform.explanations import OTHER_WRITES
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
+from kubeproof.conformance.conform.known_flaws.races import RACES
+from kubeproof.conformance.conform.known_flaws.scene import Scene, parse_version
 from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.details.evidence import Evidence
@@ -33,11 +33,11 @@ from kubeproof.conformance.run.format import name_controller
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
 from kubeproof.impl.release import SUPPORTED, Release
 
 DELAYS_S = (0.05, 0.5, 2.0, inf)

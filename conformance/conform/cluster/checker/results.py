@@ -14,12 +14,12 @@ from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.operators.harness.record import RuleFinding
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, select_rules_with
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM, Check, Mismatch, any_of, list_mismatches
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
 from kubeproof.impl.release import Release
 
 CHECKER = Checker(select_rules_with(CONFORM))

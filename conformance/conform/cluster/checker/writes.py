@@ -20,8 +20,8 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
-from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.excerpt import Oracle
 from kubeproof.conformance.systems.kubernetes.rules.checker import describe, is_violated, state_breach
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch, each_of
 from kubeproof.impl.control_plane.names import ACCOUNTS

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
-from kubeproof.conformance.systems.kubernetes.explain.wording import format_path, format_value
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Difference
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import format_path, format_value
 from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.rollout import DESIRED
 

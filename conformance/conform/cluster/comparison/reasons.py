@@ -25,8 +25,6 @@ from kubeproof.conformance.conform.cluster.comparison.syncs import StateView, li
 from kubeproof.conformance.conform.cluster.trace.actors import CLUSTER, OF_WORKLOAD, POD_COLLECTOR, is_foreign
 from kubeproof.conformance.conform.cluster.trace.completion import MANAGED_BY, Fields, is_default_addition, join_path
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
-from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_values
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -46,6 +44,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DEL
 from kubeproof.conformance.systems.kubernetes.rules.ownership import NAMESPACES
 from kubeproof.conformance.systems.kubernetes.rules.readiness import BUDGETS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Difference
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import compare_values
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers import job, job_pods
 from kubeproof.impl.controllers.daemon_pods import target_of

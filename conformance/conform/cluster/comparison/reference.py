@@ -19,8 +19,6 @@ from kubeproof.conformance.conform.cluster.comparison.syncs import StateView, li
 from kubeproof.conformance.conform.cluster.trace.actors import OF_WORKLOAD
 from kubeproof.conformance.conform.cluster.trace.completion import Fields
 from kubeproof.conformance.conform.cluster.trace.trace import TEST
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Difference
-from kubeproof.conformance.systems.kubernetes.explain.comparison import compare_values, matters
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -42,6 +40,8 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unr
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check, Mismatch
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Difference
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import compare_values, matters
 from kubeproof.impl.client.controller import Change, Controller
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.options import DEFAULT

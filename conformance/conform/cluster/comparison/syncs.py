@@ -9,14 +9,14 @@ from contextlib import suppress
 from math import inf
 
 from kubeproof.conformance.conform.cluster.trace.completion import complete, identify
-from kubeproof.conformance.systems.kubernetes.explain.effects import apply_patch
-from kubeproof.conformance.systems.kubernetes.explain.syncs import FAILURE, MOST_REQUESTS, parse_path
 from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects, Unrecorded
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import Check
+from kubeproof.conformance.systems.kubernetes.write_validation.effects import apply_patch
+from kubeproof.conformance.systems.kubernetes.write_validation.syncs import FAILURE, MOST_REQUESTS, parse_path
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.controller import Controller, Failed
 from kubeproof.impl.client.requests import Resource

@@ -25,8 +25,8 @@ from kubeproof.conformance.failover.inputs.readers.installers import OTHER_STORE
 from kubeproof.conformance.failover.inputs.readers.texts import Field
 from kubeproof.conformance.failover.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Setting, Shutdown
 from kubeproof.conformance.systems.kubernetes.inputs.nodes import OLD_ZONE
+from kubeproof.conformance.systems.kubernetes.node_losses import ETCD_PODS, find_control_plane
 from kubeproof.conformance.systems.kubernetes.objects import fields
-from kubeproof.conformance.systems.kubernetes.outages import ETCD_PODS, find_control_plane
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.controllers.zones import EXCLUDED
 

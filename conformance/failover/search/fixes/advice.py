@@ -33,7 +33,7 @@ from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.harm.recovery import TRANSIENT
+from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, MACHINE, NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
 from kubeproof.impl.release import Behaviour

@@ -32,7 +32,7 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import CRASH, NONE, PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.model.failover.steps import DELAYS
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, omit_names
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import KINDS, omit_names
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.conformance.workers.processes import map_in_order

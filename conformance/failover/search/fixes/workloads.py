@@ -24,8 +24,8 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLI
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, RETAIN
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
-from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import choose_deadline
-from kubeproof.conformance.systems.kubernetes.shrinking.owners import KINDS, UserWorkload, get_job_spec
+from kubeproof.conformance.systems.kubernetes.workload_reduction.deadlines import choose_deadline
+from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import KINDS, UserWorkload, get_job_spec
 from kubeproof.impl.apiserver.patches.merge import merged
 
 PORTS = range(20_000, 30_000)

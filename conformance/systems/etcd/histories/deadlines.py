@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.etcd.histories.leases import TTL_FRACTION_MIN
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 GRACE_MS = 10_000
 """The time for an election, the election timeout that a new leader adds, and the revocation itself."""

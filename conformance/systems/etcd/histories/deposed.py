@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.etcd.histories.operations import NEVER
 from kubeproof.conformance.systems.etcd.histories.recording import UNNAMED, Recording
 from kubeproof.conformance.systems.etcd.histories.subjects import LEASE_KEPT
 from kubeproof.conformance.systems.etcd.histories.watches import Absence
-from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.recorded_responses import recorded
 
 PAGE = "findings/etcd-deposed-leader-revokes.md"
 ELECTION_MIN_MS = 200

@@ -1,6 +1,6 @@
 """Converts requests and responses of etcd's API into the operations that the history checker works on.
 
-An *exchange* is a request with its response, in the JSON of etcd's API (systems/store/answers/recorded.py). Runs and
+An *exchange* is a request with its response, in the JSON of etcd's API (systems/store/recorded_responses/recorded.py). Runs and
 write-ahead logs are read in that form. The checker uses the simpler form of etcd's robustness tests (operations.py), in which a
 put, for example, is a transaction with one step.
 
@@ -42,8 +42,8 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     TxnAnswer,
     Value,
 )
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 _RELATIONS = {0: eq, "EQUAL": eq, 1: gt, "GREATER": gt, 2: lt, "LESS": lt, 3: ne, "NOT_EQUAL": ne}
 _FIELDS: dict[str, Callable[[Pair], Any]] = {

@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, Delete, Request
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 TTL_FRACTION_MIN = 0.9
 """A lease may expire after this fraction of its TTL, as the clock of a member may be too fast."""

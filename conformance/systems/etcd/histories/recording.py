@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.etcd.histories.refusals import Cancellation
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watches import Broken
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 UNNAMED = "?"
 """The member of a request that names none."""

@@ -42,8 +42,8 @@ from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers, p
 from kubeproof.conformance.systems.etcd.histories.subjects import LEASE_KEPT
 from kubeproof.conformance.systems.etcd.histories.watches import ANY_KIND, Absence, Broken, find_early_progress
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 DELIVERY_DEADLINE_MS = 5_000
 """The time within which an open watch must deliver a change."""

@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.etcd.histories.exchanges import convert_pair
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, NO_VERSION, PUT, Pair, Value
 from kubeproof.conformance.systems.etcd.histories.refusals import Cancellation
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Previous, Response, Watch, WatchRequest
-from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.recorded_responses import recorded
 
 _FILTERED: dict[str | int, str] = {"NOPUT": PUT, 0: PUT, "NODELETE": DELETE, 1: DELETE}
 

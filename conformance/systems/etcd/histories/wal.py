@@ -23,8 +23,8 @@ from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_request
 from kubeproof.conformance.systems.etcd.histories.operations import Request
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 from kubeproof.impl.etcd.protobuf import decode
 from kubeproof.impl.protobuf import as_data, as_integer, read_fields
 from kubeproof.impl.store import requests as store

@@ -35,9 +35,9 @@ from kubeproof.conformance.systems.etcd.histories.recording import Recording, Ti
 from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.etcd.translation.compares import convert_compare
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.reading import AnswersReader, Overlaid
-from kubeproof.conformance.systems.store.answers.recorded import AnyExchange, Exchange
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.reading import AnswersReader, Overlaid
+from kubeproof.conformance.systems.store.recorded_responses.recorded import AnyExchange, Exchange
 
 ALL_WATCHES = -1
 """The watch id of a response to a progress request."""

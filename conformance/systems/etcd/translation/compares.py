@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.systems.etcd.histories.exchanges import Compare
 from kubeproof.conformance.systems.etcd.histories.operations import Condition, Pair
-from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.recorded_responses import recorded
 
 _RESULTS = ("EQUAL", "GREATER", "LESS", "NOT_EQUAL")
 _OPERANDS = {"VERSION": "version", "CREATE": "create_revision", "MOD": "mod_revision", "VALUE": "value", "LEASE": "lease"}

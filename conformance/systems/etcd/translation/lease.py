@@ -22,7 +22,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.translation.locks import Taking, find_handovers
-from kubeproof.conformance.systems.store.answers import recorded
+from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.conformance.validation.events import NOTHING, Event, Header, Named, Wording
 
 FIRST_LEADER: dict[str, Any] = {"m": "leader", "t": 1}

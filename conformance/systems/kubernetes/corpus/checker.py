@@ -7,12 +7,12 @@ from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import Conclusion
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
-from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both, split_path
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import MISSING, Described
+from kubeproof.conformance.systems.kubernetes.recorded_responses.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.impl.release import Release
 
 SAME_OUTCOMES = Agreement("same_outcomes", "After each step of a case, the objects and Events are those of the reference.")

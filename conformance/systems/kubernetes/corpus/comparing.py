@@ -10,10 +10,10 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, TooManyWrites, play
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described
 from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
 

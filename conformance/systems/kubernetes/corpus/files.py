@@ -9,8 +9,8 @@ from pathlib import Path
 import msgspec
 
 from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import NAME
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.formats import NAME
 
 SHIPPED = PACKAGE / "traces/real/corpus"
 """It has a file for each family."""

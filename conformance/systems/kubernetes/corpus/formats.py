@@ -9,14 +9,14 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.run.format import Checker, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import make_answers_format
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.formats import make_answers_format
 from kubeproof.impl.release import Release
 
 
 def _open(path: str, blocks: Iterator[bytes], limits: Limits, release: Release) -> tuple[Reader, Checker]:
-    from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import Header, LineReader
     from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
     from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecker
+    from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.lines import Header, LineReader
 
     return LineReader(path, blocks, Recording, Header), CorpusChecker(release, limits)
 

@@ -34,9 +34,9 @@ from kubeproof.conformance.systems.kubernetes.corpus.families import (
 )
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.conformance.systems.kubernetes.corpus.session import Session
-from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
-from kubeproof.conformance.systems.kubernetes.host.driver import Processes
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
+from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.settings import Settings

@@ -16,7 +16,7 @@ from random import Random
 from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, parse_field_path

@@ -18,7 +18,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parse
 from kubeproof.impl.apiserver.cel.syntax import CompileError

@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.cel import types
 from kubeproof.impl.apiserver.cel.programs import Program, checked, parse
 from kubeproof.impl.apiserver.cel.syntax import ACCUMULATOR, CompileError, Node

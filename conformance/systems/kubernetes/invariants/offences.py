@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.english import join_with_and, shortened
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     OBJECT,
     OLD_OBJECT,

@@ -1,7 +1,8 @@
 """Finds the times in which the controller manager or the scheduler had no leader, although clients went on writing.
 
-explain/omissions.py names the writes that are overdue, but only where the logs have all that a sync reads. A Lease that is not
-renewed needs no object. It is no violation: Kubernetes sets no deadline, and the leader may use an API server without a log.
+write_validation/omissions.py names the writes that are overdue, but only where the logs have all that a sync reads. A Lease that
+is not renewed needs no object. It is no violation: Kubernetes sets no deadline, and the leader may use an API server without a
+log.
 """
 
 from __future__ import annotations

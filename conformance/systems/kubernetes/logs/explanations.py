@@ -1,8 +1,8 @@
 """Has the reference explain the writes of built-in controllers in audit logs, and adds the outcome to the result of a check.
 
-The engine is kubernetes/explain/. This module gives it the requests that audit.py has kept, tells it what the rest of the log
-checker knows about restarts, leaders and clocks, and turns its account into the property `writes_are_explained`. It loads the
-controllers and the API's kinds, so check.py imports it only for logs that have such writes.
+The engine is kubernetes/write_validation/. This module gives it the requests that audit.py has kept, tells it what the rest of
+the log checker knows about restarts, leaders and clocks, and turns its account into the property `writes_are_explained`. It loads
+the controllers and the API's kinds, so check.py imports it only for logs that have such writes.
 """
 
 from __future__ import annotations
@@ -27,11 +27,6 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import join_names, require_known
 from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Status, WriteAccount
-from kubeproof.conformance.systems.kubernetes.explain.calls import ALL, Call, Settings
-from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
-from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
-from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation, format_path, format_value
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import has_dry_runs, is_trimmed_request, list_trimmed_parts
@@ -48,6 +43,11 @@ from kubeproof.conformance.systems.kubernetes.logs.verdicts import cite_invalid
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status, WriteAccount
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL, Call, Settings
+from kubeproof.conformance.systems.kubernetes.write_validation.engine import explain_writes
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation, format_path, format_value
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.release import KNOWN, Release

@@ -2,7 +2,7 @@
 
 The rules of the other modules accept a write that some stale cache justifies, so they say less than Kubernetes' documentation.
 These say what users rely on, and Kubernetes breaks each of them. So only `kubeproof conform` checks them, in the finished record
-of a test (conform/true_state.py), where a hazard can name the cause (conform/excuses/hazards/true_state.py).
+of a test (conform/true_state.py), where a hazard can name the cause (conform/known_flaws/hazards/true_state.py).
 """
 
 from __future__ import annotations

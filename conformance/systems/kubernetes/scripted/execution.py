@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT, Processes, choose_by_priority
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT, Processes, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History

@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.server import OWN, ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

@@ -23,8 +23,8 @@ import msgspec
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import encode_trace_body
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.bodies import encode_trace_body
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.conformance.systems.kubernetes.simulation.recording import Recording
 from kubeproof.impl.apiserver.access import OPEN, Access, Authorization

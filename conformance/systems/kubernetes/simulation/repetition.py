@@ -21,8 +21,8 @@ from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.run import Event, LineSink
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import decode_trace_body
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, NEEDS_VALUES, OMITTED, PLACEHOLDER
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.bodies import decode_trace_body
 from kubeproof.conformance.systems.kubernetes.simulation.live import CALL, CLOSE, STOP, Call, Close, LiveCluster, LiveOptions
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -15,8 +15,8 @@ from itertools import pairwise
 from math import inf
 
 from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.systems.kubernetes.host.events import Decoder
-from kubeproof.conformance.systems.kubernetes.host.server import OWN
+from kubeproof.conformance.systems.kubernetes.in_process.events import Decoder
+from kubeproof.conformance.systems.kubernetes.in_process.server import OWN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

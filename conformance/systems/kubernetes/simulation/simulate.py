@@ -24,7 +24,7 @@ from kubeproof.conformance.run.releases import GivenRelease, choose_release
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NOT_GUARANTEED

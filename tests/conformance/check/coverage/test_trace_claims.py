@@ -54,7 +54,7 @@ def test_no_action_or_guard_of_a_shipped_specification_is_open(name):
     assert [*actions.open, *guards.open] == [], (
         f"add a recording, an edit or a reason to traces/specifications/{name}.yaml, and run"
         f" `python -m tools.trace_coverage {name}`. If the edit is accepted, the guard is empty in logs: keep the objects that it"
-        " reads in the excerpt of conformance/systems/kubernetes/oracles/"
+        " reads in the excerpt of conformance/systems/kubernetes/refinement/real_writes/"
     )
 
 

@@ -9,7 +9,7 @@ import time
 from contextlib import ExitStack, closing, contextmanager
 
 from kubeproof.conformance.conform.cluster.api import Api, get_resource
-from kubeproof.conformance.conform.real.control_plane import Process, start_control_plane
+from kubeproof.conformance.conform.real_replay.control_plane import Process, start_control_plane
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import LEASES, create, merge

@@ -18,11 +18,11 @@ from kubeproof.conformance.conform.corpus.selection import read_cases
 from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Described
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described
 from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case, write_program
 
 result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)

@@ -9,7 +9,7 @@ from kubeproof.conformance.designs.checker.exchanges import OPERATOR_SENDER, Ser
 from kubeproof.conformance.designs.checker.run import Sender
 from kubeproof.conformance.operators.design import DesignOracle
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.impl.apiserver.messages import Request
 
 USER = Sender("user", is_operator=False)

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.own_design import import_design
 from kubeproof.conformance.scenarios.recorded import describe_steps
-from kubeproof.conformance.systems.kubernetes.host.driver import Processes
+from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.times import timestamp

@@ -12,7 +12,7 @@ from kubeproof.conformance.designs.exploration.users import Users
 from kubeproof.conformance.proofs.custom_file import import_declaration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 
 HEAD = 'from kubeproof.spec import Design, Name\ndesign = Design("sample")\nText = design.value("Text")\n'
 SPEC = "{restartPolicy: Never, containers: [{name: c, image: i}]}"

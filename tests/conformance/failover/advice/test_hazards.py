@@ -11,7 +11,7 @@ from kubeproof.conformance.failover.advice import hazards as of_table
 from kubeproof.conformance.failover.result import check_failover
 from kubeproof.conformance.manifests import failover_hazards
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import (
+from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import (
     choose_states_max,
     read_saved,
     search_briefly,

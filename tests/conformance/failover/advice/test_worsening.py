@@ -5,7 +5,7 @@ import pytest
 from kubeproof.conformance.failover.advice import hazards
 from kubeproof.conformance.failover.advice.worsening import find_worsening
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.shrinking.survey import ReachedHazard, Survey
+from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import ReachedHazard, Survey
 from tests.conformance.failover.clusters import KEEPING, check, make_workload, make_zones, read
 
 

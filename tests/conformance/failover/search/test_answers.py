@@ -16,11 +16,11 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import How, explore
-from kubeproof.conformance.systems.coordinated.steps import Move
-from kubeproof.conformance.systems.kubernetes.harm.endings import Endings
-from kubeproof.conformance.systems.kubernetes.harm.extents import BOUNDS
-from kubeproof.conformance.systems.kubernetes.harm.recovery import RECOVERIES
-from kubeproof.conformance.systems.kubernetes.harm.wording import state_causes, state_harm
+from kubeproof.conformance.systems.coordinated_election.steps import Move
+from kubeproof.conformance.systems.kubernetes.hazard_impact.endings import Endings
+from kubeproof.conformance.systems.kubernetes.hazard_impact.extents import BOUNDS
+from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import RECOVERIES
+from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
 from kubeproof.models import catalogue

@@ -10,8 +10,8 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover.search.fixes import advice, trials, workloads
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.shrinking.deadlines import choose_deadline, measure_slack
-from kubeproof.conformance.systems.kubernetes.shrinking.quotas import Headroom, measure_headroom
+from kubeproof.conformance.systems.kubernetes.workload_reduction.deadlines import choose_deadline, measure_slack
+from kubeproof.conformance.systems.kubernetes.workload_reduction.quotas import Headroom, measure_headroom
 from tests.conformance.failover.search.files import ZONE, keep_apart, make_workload, write_objects
 
 THREE = {"zones": {zone: {"control-plane": 1, "workers": 1} for zone in "abc"}}

@@ -11,7 +11,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.store.answers import journal
+from kubeproof.conformance.systems.store.recorded_responses import journal
 from tests.conformance.systems.store.test_check_answers import COMPACTED, head, ok
 
 QUOTA = 100_000

@@ -7,9 +7,9 @@ from typing import Any
 import msgspec
 import pytest
 
-from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_response
-from kubeproof.conformance.systems.store.answers.recorded import Exchange
-from kubeproof.conformance.systems.store.answers.writing import serialize_message
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_request, convert_response
+from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
+from kubeproof.conformance.systems.store.recorded_responses.writing import serialize_message
 
 PUT = {"request_put": {"key": "k", "value": "\xff", "lease": 7}}
 

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
+from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from tests.impl.apiserver.admission.hooks import REGISTRATION, Hooked, rule, webhook

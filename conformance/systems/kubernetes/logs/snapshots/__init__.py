@@ -4,7 +4,7 @@
 - recorded.py takes the lists of `kubeproof record` from the facts, and notes which revisions the audit logs span.
 - mentions.py has what the logs say about each object, with which baseline.py derives the state at their start.
 - origins.py traces the objects back that the logs have changed.
-- start.py gives that state to the rules, and explaining.py runs kubernetes/explain/ from it.
+- start.py gives that state to the rules, and explaining.py runs kubernetes/write_validation/ from it.
 
 A snapshot helps to check the logs, and is not checked itself. It may be stale, filtered, redacted or of another cluster.
 """

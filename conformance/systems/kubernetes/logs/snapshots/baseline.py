@@ -19,16 +19,6 @@ from math import inf
 from typing import NamedTuple
 
 from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Sighting, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.knowledge import SELF_WRITTEN
-from kubeproof.conformance.systems.kubernetes.explain.store import Summary
-from kubeproof.conformance.systems.kubernetes.explain.versions import (
-    ANY_REVISION,
-    NO_MATCH,
-    NO_START,
-    Version,
-    shows_unlogged_write,
-)
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.alterations import align_snapshots
@@ -40,6 +30,16 @@ from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at
 from kubeproof.conformance.systems.kubernetes.objects.partial import Knowledge
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Sighting, read_revision
+from kubeproof.conformance.systems.kubernetes.write_validation.knowledge import SELF_WRITTEN
+from kubeproof.conformance.systems.kubernetes.write_validation.store import Summary
+from kubeproof.conformance.systems.kubernetes.write_validation.versions import (
+    ANY_REVISION,
+    NO_MATCH,
+    NO_START,
+    Version,
+    shows_unlogged_write,
+)
 from kubeproof.impl.client.requests import (
     DEPLOYMENTS,
     NAMESPACES,

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable
 
 from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain.accounts import WriteAccount
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
-from kubeproof.conformance.systems.kubernetes.explain.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.baseline import Baseline
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import WriteAccount
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Settings
+from kubeproof.conformance.systems.kubernetes.write_validation.engine import explain_writes
 
 
 def explain_from_snapshots(

@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.changes import list_changed
-from kubeproof.conformance.systems.kubernetes.explain.effects import PARTS, is_deletion
-from kubeproof.conformance.systems.kubernetes.explain.knowledge import SELF_WRITTEN, is_creation, shows_object
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.partial import Field
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.write_validation.changes import list_changed
+from kubeproof.conformance.systems.kubernetes.write_validation.effects import PARTS, is_deletion
+from kubeproof.conformance.systems.kubernetes.write_validation.knowledge import SELF_WRITTEN, is_creation, shows_object
 from kubeproof.impl.client.requests import ENDPOINTS, SERVICES, Resource
 from kubeproof.impl.client.view import Key
 

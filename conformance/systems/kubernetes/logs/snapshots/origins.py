@@ -1,6 +1,7 @@
 """Traces the objects that the logs have changed back to the start of the logs, for baseline.py.
 
-The earliest whole state of an object is in a response or in a snapshot. explain/knowledge.py takes back the writes before it.
+The earliest whole state of an object is in a response or in a snapshot. write_validation/knowledge.py takes back the writes
+before it.
 
 A snapshot cannot show what was overwritten or deleted, so these writes stay undecided:
 
@@ -18,18 +19,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, read_revision
-from kubeproof.conformance.systems.kubernetes.explain.effects import is_deletion
-from kubeproof.conformance.systems.kubernetes.explain.knowledge import (
-    RESOURCE_VERSION,
-    SELF_WRITTEN,
-    is_creation,
-    rewind,
-    shows_object,
-    vet_origin,
-)
-from kubeproof.conformance.systems.kubernetes.explain.screening import Screen
-from kubeproof.conformance.systems.kubernetes.explain.versions import find_revision
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mention, Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Span
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, at, controller, uid
@@ -47,6 +36,18 @@ from kubeproof.conformance.systems.kubernetes.objects.partial import (
     Knowledge,
 )
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, read_revision
+from kubeproof.conformance.systems.kubernetes.write_validation.effects import is_deletion
+from kubeproof.conformance.systems.kubernetes.write_validation.knowledge import (
+    RESOURCE_VERSION,
+    SELF_WRITTEN,
+    is_creation,
+    rewind,
+    shows_object,
+    vet_origin,
+)
+from kubeproof.conformance.systems.kubernetes.write_validation.screening import Screen
+from kubeproof.conformance.systems.kubernetes.write_validation.versions import find_revision
 from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS, Resource
 from kubeproof.impl.client.view import Key
 

@@ -17,7 +17,6 @@ from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import join_chunks
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.explain.calls import read_revision
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, note_stored
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYaml, parse_dump
@@ -28,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.quoting import find_quoted
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import RecordedList
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import read_revision
 from kubeproof.impl.apiserver.schema import type_of
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.times import seconds

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Start
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
@@ -14,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.snapshots.baseline import Bas
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mentions
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import Snapshot, decode_recorded, read_snapshot
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.recorded import Recorded
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Settings
 from kubeproof.impl.client.requests import Resource
 
 

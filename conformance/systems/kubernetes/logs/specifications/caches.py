@@ -25,8 +25,8 @@ from kubeproof.conformance.systems.kubernetes.objects.states import (
     make_object_key,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decider, Decision, is_accounted_for, relabel
-from kubeproof.conformance.systems.kubernetes.oracles.excerpt import Oracle
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decider, Decision, is_accounted_for, relabel
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.excerpt import Oracle
 
 MAX_STATES = 2000
 """So many states are tried for one write."""

@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Score
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 
 
 class WriteOracle(NamedTuple):

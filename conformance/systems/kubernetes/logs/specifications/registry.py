@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings impor
     taint_eviction,
 )
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES
 
 _MAPPED: tuple[WriteOracle | VersionOracle, ...] = (
     *coordinated_election.ORACLES,

@@ -16,8 +16,8 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.host.cluster import REQUESTS_MAX
-from kubeproof.conformance.systems.kubernetes.host.driver import limit_turn
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import REQUESTS_MAX
+from kubeproof.conformance.systems.kubernetes.in_process.driver import limit_turn
 from kubeproof.conformance.systems.kubernetes.model.api import START
 from kubeproof.conformance.systems.kubernetes.model.failover import placing
 from kubeproof.conformance.systems.kubernetes.model.failover.dialogue import Ask

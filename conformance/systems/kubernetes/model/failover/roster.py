@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from enum import StrEnum
 from typing import Literal, NamedTuple, cast
 
-from kubeproof.conformance.systems.kubernetes.outages import has_majority
+from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 
 NEW_MACHINES_MAX = 3
 

@@ -3,7 +3,7 @@
 That specification is a proposal: if each binding named a version of its node's load, any number of schedulers would keep within
 the node's capacity. Kubernetes' bindings name none. A lone scheduler needs none either, because it counts its own bindings. So
 the mapping (see ../abstraction.py) lets a binding name the present version if the scheduler's cache has all pods of the node.
-The bindings of a real scheduler have a mapping of their own, in oracles/capacity.py.
+The bindings of a real scheduler have a mapping of their own, in refinement/real_writes/capacity.py.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.host.cluster import BEGIN
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules import autoscalers

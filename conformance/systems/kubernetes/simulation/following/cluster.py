@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.systems.kubernetes.host.events import Decoder
+from kubeproof.conformance.systems.kubernetes.in_process.events import Decoder
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST

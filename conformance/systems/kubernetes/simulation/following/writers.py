@@ -28,8 +28,8 @@ from kubeproof.conformance.systems.kubernetes.objects.history import Flags, Hist
 from kubeproof.conformance.systems.kubernetes.objects.sentences import compose_sentence, describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.states import Version
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles import deciding
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes import deciding
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.simulation.following.tally import Tally
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.sim.world import World

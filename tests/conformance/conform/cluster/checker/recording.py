@@ -9,8 +9,8 @@ from random import Random
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace
 from kubeproof.conformance.conform.cluster.trace import SYSTEM
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
-from kubeproof.conformance.systems.kubernetes.explain.journal import STRATEGIES
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.write_validation.journal import STRATEGIES
 from kubeproof.impl.client.requests import get
 from kubeproof.impl.control_plane.bugs import AS_RELEASED
 from kubeproof.impl.control_plane.components import cloud_of, machines, master

@@ -10,7 +10,7 @@ from kubeproof.conformance.conform.cluster.api import get_path, get_resource
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.components import list_chosen
 from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
+from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended
 from kubeproof.impl.client.controller import Failed
 from kubeproof.impl.client.requests import DEPLOYMENTS, RESOURCE_QUOTAS, STATEFUL_SETS, create, delete_by_name, merge

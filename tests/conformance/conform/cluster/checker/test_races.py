@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.conform.excuses.races import orphaned_slice_is_taken_back
+from kubeproof.conformance.conform.known_flaws.races import orphaned_slice_is_taken_back
 from kubeproof.conformance.systems.kubernetes.scripted.objects import claim_spec, uses
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS as CLAIMS
 from kubeproof.impl.client.requests import PODS, create, delete_by_name, merge

@@ -15,8 +15,8 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.etcd.recording import Recording
-from kubeproof.conformance.systems.store.answers import recorded
-from kubeproof.conformance.systems.store.answers.convert import convert_request, convert_watch_request
+from kubeproof.conformance.systems.store.recorded_responses import recorded
+from kubeproof.conformance.systems.store.recorded_responses.convert import convert_request, convert_watch_request
 from kubeproof.impl.store import Server
 from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outcomes, sample
 

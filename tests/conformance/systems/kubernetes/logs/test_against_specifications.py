@@ -14,7 +14,7 @@ from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import ORACLES, Decider
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES, Decider
 from kubeproof.impl.client.times import micro_timestamp
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs.test_cuts import NAMES, RELEASED, load, read_end

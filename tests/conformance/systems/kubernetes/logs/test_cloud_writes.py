@@ -10,9 +10,9 @@ from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.explain import engine
 from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
+from kubeproof.conformance.systems.kubernetes.write_validation import engine
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.process import named
 from kubeproof.impl.client.requests import NAMESPACES, NODES, SERVICES, create, delete_by_name, get, patch_by_name, replace

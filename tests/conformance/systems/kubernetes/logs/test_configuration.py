@@ -11,19 +11,19 @@ from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.explain.wording import format_value
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference
 from kubeproof.conformance.systems.kubernetes.logs.history import tallies
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import format_value
 from kubeproof.impl.client.requests import DEPLOYMENTS, ENDPOINTS, SERVICES, STATEFUL_SETS, merge
 from kubeproof.impl.client.requests import create as post
 from kubeproof.impl.controllers import DEFAULT, controllers
 from kubeproof.impl.release import Release
-from tests.conformance.systems.kubernetes.explain.test_dependence import check
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_gaps import create, decide, start
 from tests.conformance.systems.kubernetes.logs.test_history import AUDIT, move_on, result_of, violated
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_transcript, take_snapshot
+from tests.conformance.systems.kubernetes.write_validation.test_dependence import check
 
 EFFECT = "write_takes_effect"
 SCHEDULER = "system:kube-scheduler"

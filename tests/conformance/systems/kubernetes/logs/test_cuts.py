@@ -14,7 +14,7 @@ from kubeproof.impl.client.times import micro_timestamp
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record, select
 from tests.recorded import TESTDATA
 
-RELEASED = Path(__file__).parents[1] / "explain" / "released"
+RELEASED = Path(__file__).parents[1] / "write_validation" / "released"
 NAMES = sorted(path.name.removesuffix(".log.gz") for path in RELEASED.iterdir())
 SMALL = ["evicted-again", "job-backoff", "overdue-pod", "shared-port-freed", "slice-name-taken", "unready-pod-ends"]
 ROUTINE = {

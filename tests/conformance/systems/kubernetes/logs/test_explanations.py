@@ -14,10 +14,10 @@ from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.details.check import FieldDifference
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.explain import engine, search
-from kubeproof.conformance.systems.kubernetes.explain.comparison import decode_body
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
+from kubeproof.conformance.systems.kubernetes.write_validation import engine, search
+from kubeproof.conformance.systems.kubernetes.write_validation.comparison import decode_body
 from kubeproof.impl.client.requests import (
     DAEMON_SETS,
     DEPLOYMENTS,

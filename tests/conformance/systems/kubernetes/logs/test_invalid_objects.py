@@ -10,10 +10,10 @@ from kubeproof.conformance.cli import main
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.explain import versions
 from kubeproof.conformance.systems.kubernetes.logs.history import writes
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
 from kubeproof.conformance.systems.kubernetes.rules import replicas
+from kubeproof.conformance.systems.kubernetes.write_validation import versions
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, plant_image, record, select
 from tests.internal_errors import PLANTED
 

@@ -13,7 +13,6 @@ from kubeproof.conformance.run import ndjson, progress
 from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.explain import explainer
 from kubeproof.conformance.systems.kubernetes.logs import check, explanations
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import MAX_RESTARTS
 from kubeproof.conformance.systems.kubernetes.logs.facts import reading
@@ -28,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.matches import find_matching_lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.polls import Polls
 from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
+from kubeproof.conformance.systems.kubernetes.write_validation import explainer
 from kubeproof.impl.client.requests import NAMESPACES, REPLICA_SETS, merge
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs import cluster_logs

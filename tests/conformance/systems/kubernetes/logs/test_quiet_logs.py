@@ -5,7 +5,7 @@ import json
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
-from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import (
     DEPLOYMENTS,

@@ -17,11 +17,11 @@ from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import group_paths
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain.calls import Call
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.mentions import Mentions
+from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call
 from kubeproof.impl.client.requests import (
     DEPLOYMENTS,
     ENDPOINT_SLICES,

@@ -8,13 +8,13 @@ import pytest
 
 from kubeproof.conformance.check import check_merged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.explain import engine
-from kubeproof.conformance.systems.kubernetes.explain.fields.evidence import Evidence
-from kubeproof.conformance.systems.kubernetes.explain.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.logs import explanations
+from kubeproof.conformance.systems.kubernetes.write_validation import engine
+from kubeproof.conformance.systems.kubernetes.write_validation.fields.evidence import Evidence
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.impl.client.requests import PODS
-from tests.conformance.systems.kubernetes.explain.test_dependence import check, record_running
 from tests.conformance.systems.kubernetes.logs.test_explanations import record, select
+from tests.conformance.systems.kubernetes.write_validation.test_dependence import check, record_running
 from tests.recorded import find_recording, skip_without
 
 COLLECTED = "trials/missed-bugs/collected-pod"

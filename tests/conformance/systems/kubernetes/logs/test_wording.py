@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.systems.kubernetes.explain.accounts import Deviation, Difference
-from kubeproof.conformance.systems.kubernetes.explain.wording import describe_deviation
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import shorten_value
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Difference
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation
 from tests.commands import run
 
 ROLLOUT = Path(__file__).parents[5] / "traces/specifications/audit/rollout.log.gz"

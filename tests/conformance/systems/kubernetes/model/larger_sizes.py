@@ -22,7 +22,7 @@ import numpy as np
 from kubeproof.conformance.explore.liveness import NotReached
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.harm.extents import measure_extent
+from kubeproof.conformance.systems.kubernetes.hazard_impact.extents import measure_extent
 from kubeproof.conformance.systems.kubernetes.model.failover import faults, model, steps
 from kubeproof.conformance.systems.kubernetes.model.failover.larger_sizes import FINAL_RETURNS, FORGOTTEN_PODS
 from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing

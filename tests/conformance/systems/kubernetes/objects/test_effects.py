@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.objects.effects import is_final, mark_deleted, start_deletion
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client import requests

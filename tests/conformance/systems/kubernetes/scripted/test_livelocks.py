@@ -8,8 +8,8 @@ from itertools import count
 import pytest
 
 import kubeproof
-from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
-from kubeproof.conformance.systems.kubernetes.host.driver import QUIESCENT
+from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
+from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.scripted.execution import START, Execution
 from kubeproof.conformance.systems.kubernetes.scripted.objects import ACCOUNT, node, pod
 from kubeproof.conformance.systems.kubernetes.scripted.resyncs import add_resync_rule
@@ -114,7 +114,7 @@ def test_a_simulation_reports_an_endless_sync():
 
 
 def test_the_cluster_of_a_replay_stops(monkeypatch):
-    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.host.cluster.REQUESTS_MAX", 10)
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.in_process.cluster.REQUESTS_MAX", 10)
     cluster = Cluster()
     cluster.start("manager", partial(ControllerManager, [make_controller(repeat(ABSENT))]))
     with pytest.raises(Unrest, match="manager still sends requests after 10 of them"):

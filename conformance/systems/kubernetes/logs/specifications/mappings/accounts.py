@@ -15,8 +15,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, REMOVES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models import accounts as spec
 
 NEEDS = "a new default ServiceAccount, or writes of the token controller with the bodies of Secrets"

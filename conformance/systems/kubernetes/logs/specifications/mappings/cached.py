@@ -9,7 +9,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 
 
 def is_settled(cached: Cached, history: History) -> bool:

@@ -30,8 +30,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.api import COLLECTOR_FINALIZERS, is_kept
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 
 CREATE, PUT, PATCH, BIND, DELETE, FINALIZE = "creates", "updates", "changes", "binds", "deletes", "finalizes"
 """The verbs of changes. DELETE and FINALIZE remove the object, the second by an update."""

@@ -1,4 +1,7 @@
-"""Maps what the API server does with pods in logs to models/conditional_binding.py. oracles/capacity.py maps the scheduler."""
+"""Maps what the API server does with pods in logs to models/conditional_binding.py.
+
+refinement/real_writes/capacity.py maps the scheduler.
+"""
 
 from __future__ import annotations
 
@@ -10,9 +13,9 @@ from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs 
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import VersionOracle, WriteOracle
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.cluster import BINDINGS_NEEDED
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.cluster import BINDINGS_NEEDED
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models import conditional_binding as spec
 
 NAME = spec.conditional_binding.name

@@ -32,9 +32,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.endpoints import LEADER
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models.endpoints import state as spec
 
 NEEDS = "writes of EndpointSlices by their controller, with the bodies of their Service and pods"

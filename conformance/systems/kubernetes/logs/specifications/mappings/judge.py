@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import Histor
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import LOST_WRITES
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide
 from kubeproof.conformance.systems.kubernetes.logs.specifications.score import Rejection, Score
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import make_step_checker
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import make_step_checker
 
 UNORDERED = "the clocks of the logs do not tell the order of the requests"
 

@@ -12,8 +12,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, 
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, KUBELET, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models import kubelets as spec
 
 NEEDS = "writes of pods with their bodies"

@@ -12,8 +12,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import condition, i
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, REMOVES, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models import routes as spec
 
 NEEDS = "a node whose network the route controller declares available, with its bodies"

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     MappedStep,
     Proposal,
@@ -16,6 +15,7 @@ from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
     freeze,
     intern_step,
 )
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.models.logic.formulas import Relation, Sort
 from kubeproof.models.logic.specification import Specification
 

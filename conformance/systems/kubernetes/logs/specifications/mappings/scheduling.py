@@ -29,9 +29,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, REMOVES, SCHEDULER, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.cluster import is_for_default_scheduler
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.cluster import is_for_default_scheduler
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision
 from kubeproof.conformance.systems.kubernetes.rules.placement import (
     find_anti_affinity_keys,
     list_blocking_taints,

@@ -16,8 +16,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, has,
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import iter_version_chain, make_object_key
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, UPDATES, Write
-from kubeproof.conformance.systems.kubernetes.oracles.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import Decision, make_step_checker
 from kubeproof.conformance.systems.kubernetes.refinement.taint_eviction import CONTROLLER, explain_eviction, explain_taint
 from kubeproof.conformance.systems.kubernetes.rules.nodes import NODE_CONTROLLER, compute_toleration_s
 from kubeproof.models.taint_eviction import state as spec
