@@ -28,7 +28,7 @@ setup(
         "kubeproof.conformance.conform": ["plans/*/*.yaml", "plans/chosen.tsv"],
         "kubeproof.conformance.conform.cluster": ["survey.yaml", "kubelet_plans/*.yaml"],
         "kubeproof.conformance.conform.generated": ["families/*.yaml"],
-        "kubeproof.conformance.failover.inputs": ["procedures.yaml"],
+        "kubeproof.conformance.outages.inputs": ["procedures.yaml"],
         "kubeproof.conformance.systems.kubernetes.inputs": ["field_history.tsv", "kinds.toml"],
         "kubeproof.conformance.interactive.page": ["*.html", "*.css", "*.js"],
         "kubeproof.conformance.nodes": ["*.schema.json"],

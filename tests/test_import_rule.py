@@ -276,11 +276,11 @@ def test_shared_writers_know_no_details_of_a_single_command():
 
 WITHOUT_CIRCLES = (
     "conformance/explore",
-    "conformance/failover",
+    "conformance/outages",
     "conformance/manifests/incidents",
     "conformance/systems/election",
     "conformance/systems/kubernetes/inputs",
-    "conformance/systems/kubernetes/model/failover",
+    "conformance/systems/kubernetes/failover_model",
     "conformance/systems/raft",
     "impl/apiserver",
 )
@@ -342,7 +342,7 @@ def test_each_folder_of_logs_imports_only_from_those_before_it():
 
 # ---- the folders of failover
 
-FAILOVER = "kubeproof.conformance.failover."
+FAILOVER = "kubeproof.conformance.outages."
 FAILOVER_MAY_IMPORT = {
     "inputs": [],
     # The other inputs count voters and spare nodes for the bounds. The simulation has to find that out by itself.
@@ -366,7 +366,7 @@ def list_forbidden_in_failover(folder, imports):
 
 @pytest.mark.parametrize("folder", FAILOVER_MAY_IMPORT)
 def test_the_folders_of_failover_have_an_order_and_the_simulation_shares_only_records_with_the_bounds(folder):
-    assert list_forbidden_in_failover(folder, read_imports("conformance/failover")) == []
+    assert list_forbidden_in_failover(folder, read_imports("conformance/outages")) == []
 
 
 def test_an_indirect_import_of_the_bounds_is_found():

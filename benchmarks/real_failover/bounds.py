@@ -22,9 +22,9 @@ import yaml
 
 from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
-from kubeproof.conformance.failover.inputs.reading import read_spec
-from kubeproof.conformance.failover.inputs.records import KUBELET
-from kubeproof.conformance.failover.result import Checker
+from kubeproof.conformance.outages.inputs.reading import read_spec
+from kubeproof.conformance.outages.inputs.records import KUBELET
+from kubeproof.conformance.outages.result import Checker
 from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.client.requests import Object

@@ -10,7 +10,7 @@ from pathlib import Path
 from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.failover.result import check_failover
+from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.report.diagnosis import Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.together import diagnose_all

@@ -153,8 +153,8 @@ def _survey_manifests(root: Path) -> tuple[list[Application], list[str]]:
 def _find_inputs(root: Path) -> dict[str, list[str]]:
     """Return the patterns of control planes, plans and traces, by their keys. Say why a file that resembles one is omitted."""
     from kubeproof.conformance.cli import wrong_files
-    from kubeproof.conformance.failover.inputs.reading import read_spec
     from kubeproof.conformance.operators.plan import read_plan
+    from kubeproof.conformance.outages.inputs.reading import read_spec
     from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
 
     keys = {

@@ -293,8 +293,8 @@ def _configures_plane(path: str, text: str, limits: Limits) -> bool:
     """Whether a reader of `failover` takes a file that has no workloads."""
     if not PLANE_WORDS.search(text):
         return False
-    from kubeproof.conformance.failover.inputs.discovery import discover
-    from kubeproof.conformance.failover.inputs.readers.texts import Text
+    from kubeproof.conformance.outages.inputs.discovery import discover
+    from kubeproof.conformance.outages.inputs.readers.texts import Text
     from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 
     try:

@@ -26,7 +26,7 @@ BY_DETAILS = {
     "ReplayDetails": "replay.presenter:ReplayPresenter",
     "SimulationDetails": "simulate.presenter:SimulationPresenter",
     "StoreDetails": "conform.store.presenter:StorePresenter",
-    "TimingDetails": "failover_time.presenter:TimingPresenter",
+    "TimingDetails": "election_timers.presenter:TimingPresenter",
 }
 BY_KIND = {
     "manifests": "manifests.presenter:ManifestsPresenter",

@@ -21,20 +21,20 @@ from msgspec import structs
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.system import Model, System
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.failover.search.budgets import group_faults, select_faults
+from kubeproof.conformance.failover_search.budgets import group_faults, select_faults
 from kubeproof.conformance.interactive.search import Proof
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, UnboundedModel
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.items import OUTAGES
-from kubeproof.conformance.systems.kubernetes.model.failover.narration import FORCE_DELETE
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import GUARANTEES, HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
-from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.users import DELETIONS, SCALINGS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import GUARANTEES, HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import OUTAGES
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
+from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import Move
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.users import DELETIONS, SCALINGS
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.narration import FORCE_DELETE
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.interactive.screen import DocumentedHazard
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 
 WORKLOADS = {
     "replicaset": "A ReplicaSet is created.",

@@ -33,24 +33,28 @@ from kubeproof.conformance.interactive.views.parts import View
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.conditions import compile_condition, explain_missed_states
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import PODS_PER_NODE_MAX
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import Workload, select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import Left, State
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import OUTAGE
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.maintenance import ADMINISTRATOR, MACHINES
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import Move
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import (
+    KINDS,
+    UnboundedCluster,
+    happens_by_itself,
+)
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.labels import label_moves
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.names import Names
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.narration import narrate_move
 from kubeproof.conformance.systems.kubernetes.hazard_impact.answering import answer_path, omit_unproven
 from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import Aftermath
 from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import WholeWorkload, list_grounds, state_causes, state_harm
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import InvalidInvariant
-from kubeproof.conformance.systems.kubernetes.model.failover.conditions import compile_condition, explain_missed_states
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE
-from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.labels import label_moves
-from kubeproof.conformance.systems.kubernetes.model.failover.maintenance import ADMINISTRATOR, MACHINES
-from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
-from kubeproof.conformance.systems.kubernetes.model.failover.narration import narrate_move
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
-from kubeproof.conformance.systems.kubernetes.model.failover.state import Left, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, UnboundedCluster, happens_by_itself
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, select_collection
 from kubeproof.impl.client.requests import STATEFUL_SETS
 from kubeproof.impl.controllers.pods import is_active
 

@@ -29,7 +29,7 @@ from kubeproof.conformance.interactive.views.tree import Trees, shorten
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.by_hand import MoveNumber, UnboundedModel
 from kubeproof.conformance.scenarios.own_model import is_own
-from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.names import Names
 
 LINE_LENGTH = 160
 NETWORK = "network"

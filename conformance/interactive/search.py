@@ -16,7 +16,7 @@ from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import SIZE_MAX
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import KINDS
 
 STATES_MAX = 1_000_000
 SLICE = 16

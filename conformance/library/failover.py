@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, Literal, overload
 
+from kubeproof.conformance.commands.election_timers.options import DEFAULTS as TIMING
+from kubeproof.conformance.commands.election_timers.options import TimingOptions
 from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
 from kubeproof.conformance.commands.failover.options import FailoverOptions
-from kubeproof.conformance.commands.failover_time.options import DEFAULTS as TIMING
-from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Explored, Outages, Outcomes, Timed, run_as_one, run_jobs
 from kubeproof.conformance.run.releases import GivenRelease
@@ -82,7 +82,7 @@ def failover(
 
 def _search(files: Sequence[Path], arguments: dict[str, Any]) -> Explored:
     from kubeproof.conformance.library.exploring import explore
-    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+    from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import KINDS
 
     arguments.setdefault("fault", ",".join(KINDS))
     return explore("failover", *files, **arguments)
@@ -104,7 +104,7 @@ def failover_time(
 
     Durations are written as for Kubernetes, or in seconds. Raises InvalidInput.
     """
-    from kubeproof.conformance.commands.failover_time.job import make_jobs
+    from kubeproof.conformance.commands.election_timers.job import make_jobs
 
     options = TimingOptions(lease, renew, retry, clock_ratio, step_down, component, coordinated)
     with open_execution(time_limit_s, memory_limit_mb) as execution:

@@ -20,7 +20,7 @@ from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import Survey, survey_hazards
 

@@ -23,16 +23,16 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated_election.steps import Election
 from kubeproof.conformance.systems.election import takeover
 from kubeproof.conformance.systems.election.failover_time import compute_shortest_pause
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
+from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import Move
 from kubeproof.conformance.systems.kubernetes.hazard_impact.answering import answer_path, omit_unproven
 from kubeproof.conformance.systems.kubernetes.hazard_impact.endings import Endings
 from kubeproof.conformance.systems.kubernetes.hazard_impact.extents import measure_extent
 from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import merge_answers
 from kubeproof.conformance.systems.kubernetes.hazard_impact.paths import FaultGraph
 from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import IRREVERSIBLE, OF_ONE_STEP, UNKNOWN, Aftermath
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move
-from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 
 
 class Answers:

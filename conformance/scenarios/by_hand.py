@@ -24,10 +24,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated_election.steps import Election
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, narration
-from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
-from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import KINDS, Moves, UnboundedCluster, get_move
+from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import KINDS, Moves, UnboundedCluster, get_move
+from kubeproof.conformance.systems.kubernetes.failover_model.wording import narration
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.names import Names
 
 STEPS_MAX = 1000
 """The greatest length of a path. A bound that is raised to this is therefore never reached."""

@@ -1,7 +1,7 @@
 """`kubeproof explore failover --all`: the table of what each failure of the control plane can do to each kind of workload.
 
 Rows are workloads and columns are faults. Each cell is a separate exploration of the failover model
-(systems/kubernetes/model/failover), whose result lists the *hazards* that it reaches: harmful situations that Kubernetes does
+(systems/kubernetes/failover_model), whose result lists the *hazards* that it reaches: harmful situations that Kubernetes does
 not rule out. This module selects the cells and explores one at a time; the command line prints them.
 
 With pairs, each row also has a cell for every two faults. The cells of a row share what they have memoized.
@@ -23,10 +23,10 @@ from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario, list_stated, load
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import OVERVIEW
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 FAULTS = (faults.NONE, *[fault for fault in faults.NAMES if fault != faults.NONE])

@@ -11,9 +11,9 @@ from typing import Any
 
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.gates import CONSISTENCY, name_consistency_gate
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import RETAIN, WORKLOADS
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.gates import CONSISTENCY, name_consistency_gate
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import RETAIN, WORKLOADS
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 FAILOVER = "failover"

@@ -1,8 +1,8 @@
 """Finds out what the violation of a user's invariant takes in the search of a failover: an ordinary order, or a slow component.
 
 The shortest counterexample omits every step that it can do without, so it often overtakes a controller for no reason. A second
-search then takes only the ordinary steps (`model/failover/overtaking.py`). If that finds nothing, each overtaken component in
-turn is the only one that may be slow, so that the result blames no other.
+search then takes only the ordinary steps (`failover_model/checks/overtaking.py`). If that finds nothing, each overtaken component
+in turn is the only one that may be slow, so that the result blames no other.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from kubeproof.conformance.explore.system import Action, Event, Model
 from kubeproof.conformance.run.details.exploration import SlowOrder
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, LimitReached, Limits
-from kubeproof.conformance.systems.kubernetes.model.failover.overtaking import PROMPT, SKIPPING, Pace, judge_moves
-from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.overtaking import PROMPT, SKIPPING, Pace, judge_moves
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
+from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
 
 STATES_MAX = 40_000
 """The budget of each further search. A time limit extends only that for an ordinary order."""

@@ -1,4 +1,4 @@
-"""What a user's files say to a sweep. conformance/failover/sweep makes it.
+"""What a user's files say to a sweep. conformance/sweep_inputs makes it.
 
 It is plain data in the header of a Run, so a branch can be replayed without the files. Its objects have no secrets.
 """
@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
-from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Activity
 from kubeproof.impl.control_plane.cluster import Names
 from kubeproof.impl.control_plane.endpoint import Endpoint
 

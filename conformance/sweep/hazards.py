@@ -1,4 +1,4 @@
-"""Finds the hazards of the search of failovers (model/failover/properties.py) in a branch, under the same ids.
+"""Finds the hazards of the search of failovers (failover_model/checks/properties.py) in a branch, under the same ids.
 
 The rules of a simulation accept these states, since Kubernetes allows them. The conditions are written anew for real objects, so
 the two engines check each other.
@@ -14,7 +14,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.findings import ALL_RELEASES, AnyFinding, Excuse, Finding
 from kubeproof.conformance.sweep.plan import Plan
 from kubeproof.conformance.sweep.work import has_finished
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, items, name, node_of, uid
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref

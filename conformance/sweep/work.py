@@ -9,7 +9,7 @@ from functools import partial
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.sweep.clients import Client
 from kubeproof.conformance.sweep.given import Given
-from kubeproof.conformance.systems.kubernetes.model.failover.given import CREATION, RUN
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import CREATION, RUN
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref

@@ -20,8 +20,8 @@ from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.plan import read_plan
 from tests.commands import ROOT
-from tests.conformance.failover import files as planes
-from tests.conformance.failover.inputs.test_readers import dump
+from tests.conformance.outages import files as planes
+from tests.conformance.outages.inputs.test_readers import dump
 from tests.damage.mutations import Syntax
 from tests.impl.apiserver.client import Client
 

@@ -15,7 +15,7 @@ from unittest.mock import patch
 
 import pytest
 
-from kubeproof.conformance.failover.inputs.readers import keepalived, shapes
+from kubeproof.conformance.outages.inputs.readers import keepalived, shapes
 from kubeproof.conformance.systems.kubernetes.logs import ordinary
 from tests.commands import FORKS, ROOT
 from tests.damage import trial

@@ -26,7 +26,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.cli.main import _run
 from kubeproof.conformance.run import internal_errors
 from kubeproof.conformance.run.result import InvalidInput
-from tests.conformance.failover.files import SECRET
+from tests.conformance.outages.files import SECRET
 from tests.damage.mutations import RENAMING, Mutation, mutate
 from tests.damage.originals import FREE_FORM, Original, list_originals
 from tests.timing import TIMEOUT_S

@@ -7,10 +7,10 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.commands.verify.project import Project
-from kubeproof.conformance.failover.inputs.description import Description
 from kubeproof.conformance.operators.plan import KEYS
 from kubeproof.conformance.operators.plan.deploy import DEPLOY_KEYS
 from kubeproof.conformance.operators.plan.steps import MODIFIERS
+from kubeproof.conformance.outages.inputs.description import Description
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.invariants.reading import InvariantTable
 

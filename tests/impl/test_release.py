@@ -14,8 +14,8 @@ import pytest
 from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -54,7 +54,7 @@ from kubeproof.impl.scheduler.configuration import DEFAULT
 from kubeproof.impl.scheduler.framework import Change, PodInfo, Snapshot, schedule
 from kubeproof.impl.scheduler.plugins.pod_topology_spread import PodTopologySpread
 from kubeproof.impl.sim.world import World
-from tests.conformance.systems.kubernetes.model import lagging_managers
+from tests.conformance.systems.kubernetes.failover_model import lagging_managers
 from tests.impl.apiserver.test_releases import CONTAINERS, PORTS, WEB, WORKLOAD
 from tests.impl.apiserver.test_releases import EXPERIMENTS as OF_SERVER
 from tests.impl.cloud.test_as_released import remove_a_service_without_its_finalizer, report_as_network_plugin

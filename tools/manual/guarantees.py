@@ -13,10 +13,10 @@ from kubeproof.conformance.conform.cluster.trace.mistypings import TYPED, TYPED_
 from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
 from kubeproof.conformance.operators.harness.rules import RELEASE_CHECKER
 from kubeproof.conformance.proofs.describe import warn_of_claim
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS, PROPERTIES, UNIQUE_UIDS
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS

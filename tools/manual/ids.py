@@ -29,8 +29,8 @@ from kubeproof.conformance.run.details.proof import STOPS_WRITING
 from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse
 from kubeproof.conformance.scenarios.scenario import read_comment
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS as OF_FAILOVERS
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards as of_logs
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS as OF_FAILOVERS
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import SAME_ANSWERS
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.checker import SAME_AT_REST
 from kubeproof.conformance.systems.kubernetes.recorded_responses.scheduler.checker import SAME_DECISIONS

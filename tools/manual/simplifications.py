@@ -7,8 +7,8 @@ from functools import partial
 from itertools import groupby
 
 from kubeproof.conformance.manifests.simplifications import SIMPLIFICATIONS as OF_MANIFESTS
+from kubeproof.conformance.systems.kubernetes.failover_model.simplifications import SIMPLIFICATIONS as OF_FAILOVERS
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
-from kubeproof.conformance.systems.kubernetes.model.failover.simplifications import SIMPLIFICATIONS as OF_FAILOVERS
 from tools.manual.markdown import code, table
 
 HEADS = ("simplification", "what the search does, and what follows for you")

@@ -14,8 +14,8 @@ from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import NONE
 
 Cells = Mapping[tuple[str, str], Result]
 """The results by their workloads and faults."""

@@ -28,7 +28,7 @@ def list_forbidden_hazards(result: Result) -> list[str]:
         return []
     violated = list_violated(result)
     if others := {*violated} - {result.property}:  # Each search of a user's files has its own violation.
-        from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+        from kubeproof.conformance.failover_search.result import ALL_HAZARDS
 
         if not others.issubset(ALL_HAZARDS):
             return []

@@ -17,7 +17,7 @@ from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.failover.search.result import Expectations
+    from kubeproof.conformance.failover_search.result import Expectations
     from kubeproof.conformance.scenarios.explore import How
     from kubeproof.conformance.scenarios.scenario import Scenario
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -45,7 +45,7 @@ def split_arguments(arguments: Sequence[str]) -> tuple[tuple[str, ...], tuple[st
 
 def allow_all_faults(settings: Sequence[str]) -> list[str]:
     """Return the settings of a failover with every kind of fault, unless they choose some."""
-    from kubeproof.conformance.systems.kubernetes.model.failover.faults import KINDS
+    from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import KINDS
 
     if any(setting.startswith("fault=") for setting in settings):
         return [*settings]
@@ -82,11 +82,11 @@ def explore_input(
         require_distinct_settings(settings)
         scenario = load(name, settings, how.node, inputs.files)
     if scenario.system == SWEEP and scenario.files:
-        from kubeproof.conformance.failover.sweep.result import sweep_files
+        from kubeproof.conformance.sweep_inputs.result import sweep_files
 
         return sweep_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
     if _has_several_searches(scenario):
-        from kubeproof.conformance.failover.search.result import explore_files
+        from kubeproof.conformance.failover_search.result import explore_files
 
         return explore_files(name, scenario, list_stated(name, settings), _read_expectations(inputs), limits, how)
     if scenario.system in (FAILOVER, SWEEP):
@@ -114,7 +114,7 @@ def confirm_pass(result: Result, name: str, scenario: Scenario, settings: Sequen
     """Return a result, unless it lets a forbidden hazard of a built-in failover pass. That also needs a second delay."""
     if scenario.system != FAILOVER or result.verdict is not Verdict.HOLDS or not (scenario.forbid or how.forbids):
         return result
-    from kubeproof.conformance.failover.search.result import try_second_delay
+    from kubeproof.conformance.failover_search.result import try_second_delay
     from kubeproof.conformance.scenarios.scenario import list_stated
 
     return try_second_delay(name, scenario, list_stated(name, settings), result, limits, how)
@@ -128,7 +128,7 @@ def load_input(
 
     scenario = load(name, settings, node, inputs.files)
     if _has_several_searches(scenario):
-        from kubeproof.conformance.failover.search.result import choose_scenario
+        from kubeproof.conformance.failover_search.result import choose_scenario
 
         chosen, note = choose_scenario(name, scenario, list_stated(name, settings), _read_expectations(inputs))
         if note and tell:
@@ -139,7 +139,7 @@ def load_input(
 
 def load_names(name: str, settings: Sequence[str], inputs: UserInputs, chosen: Scenario) -> tuple[dict[str, str], list[str]]:
     """Return the names in the user's files for the scenario that `load_input` has `chosen`. Raises InvalidInput."""
-    from kubeproof.conformance.failover.search.result import choose_names
+    from kubeproof.conformance.failover_search.result import choose_names
     from kubeproof.conformance.scenarios.scenario import list_stated, load
 
     scenario = load(name, settings, None, inputs.files)
@@ -151,7 +151,7 @@ def _has_several_searches(scenario: Scenario) -> bool:
         return False
     if scenario.files or not scenario.options.get("feature_gates"):
         return bool(scenario.files)
-    from kubeproof.conformance.failover.search.elections import names_gate
+    from kubeproof.conformance.failover_search.elections import names_gate
 
     return names_gate(scenario)
 
@@ -167,7 +167,7 @@ def has_files(name: str) -> bool:
 
 
 def _read_expectations(inputs: UserInputs) -> Expectations:
-    from kubeproof.conformance.failover.search.result import Expectations
+    from kubeproof.conformance.failover_search.result import Expectations
 
     return Expectations(_read_invariants(inputs), *read_expectations(find_folder(inputs.files)))
 
@@ -181,6 +181,6 @@ def _read_invariants(inputs: UserInputs) -> Sequence[Invariant]:
 def _write_invariants(inputs: UserInputs) -> dict[str, object]:
     if not (inputs.always or inputs.eventually):
         return {}
-    from kubeproof.conformance.failover.search.invariants import write_table
+    from kubeproof.conformance.failover_search.invariants import write_table
 
     return write_table(_read_invariants(inputs))

@@ -130,7 +130,7 @@ def add_default_release(
     default = read_default() if scenario.find_release() and scenario.release is None else None
     if default is None:
         return options
-    from kubeproof.conformance.failover.search.reading import has_own_release
+    from kubeproof.conformance.failover_search.reading import has_own_release
 
     if has_own_release(scenario.files, execution.limits()):
         return options

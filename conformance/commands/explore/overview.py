@@ -16,7 +16,7 @@ from kubeproof.conformance.commands.explore.failover_bounds import format_amount
 from kubeproof.conformance.commands.explore.failover_claims import state_guarantees
 from kubeproof.conformance.commands.explore.failover_table import Cells, make_pair_rows, make_rows
 from kubeproof.conformance.commands.explore.hazards import locate_hazards
-from kubeproof.conformance.failover.advice.caveats import name_some
+from kubeproof.conformance.outages.advice.caveats import name_some
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table, merge, name_input
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import format_release
@@ -26,7 +26,7 @@ from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.properties import list_checked
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import NONE
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import NONE
 
 Searches = Sequence[Presenter[ExplorationDetails]]
 

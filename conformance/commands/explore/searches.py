@@ -168,7 +168,7 @@ def _list_outcomes(group: Group) -> list[str]:
 
 
 def _name_failure(search: WorkloadSearch) -> str:
-    from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+    from kubeproof.conformance.failover_search.result import ALL_HAZARDS
 
     if not search.property:
         return search.verdict.value

@@ -1,7 +1,7 @@
-"""`kubeproof failover`: what each failure does to the user's own control plane (conformance/failover).
+"""`kubeproof failover`: what each failure does to the user's own control plane (conformance/outages).
 
 Programs get one result for each failure. People get one table for each cluster. --search and --interactive run the scenario
-`failover` of `explore`, and the timers are checked by failover_time/. Those are imported only on use, so that this starts fast.
+`failover` of `explore`, and the timers are checked by election_timers/. Those are imported only on use, so that this starts fast.
 """
 
 from __future__ import annotations
@@ -182,8 +182,8 @@ def _search(values: Mapping[str, Any], report: Report, *, is_interactive: bool) 
 
 def _check_timers(values: Mapping[str, Any], report: Report) -> int:
     """Check the timers of a leader election."""
-    from kubeproof.conformance.commands.failover_time.job import make_jobs
-    from kubeproof.conformance.commands.failover_time.options import TimingOptions
+    from kubeproof.conformance.commands.election_timers.job import make_jobs
+    from kubeproof.conformance.commands.election_timers.options import TimingOptions
 
     return report.run_all(*make_jobs(_select_options(TimingOptions, values), report.make_execution()))
 

@@ -49,14 +49,14 @@ def add_default_release(options: FailoverOptions, default: GivenRelease, paths: 
     """Return the options for the files of one control plane. They get the default, unless either names a release."""
     if default is None or options.release:
         return options
-    from kubeproof.conformance.failover.search.reading import has_own_release
+    from kubeproof.conformance.failover_search.reading import has_own_release
 
     return options if has_own_release(paths, limits) else structs.replace(options, release=default)
 
 
 def make_outage_jobs(options: FailoverOptions, check: Callable[[Sequence[str], Limits], list[Result]]) -> Iterator[Job]:
     """Yield a job for each result that `check` returns for the files of each control plane."""
-    from kubeproof.conformance.failover.inputs.reading import group_paths
+    from kubeproof.conformance.outages.inputs.reading import group_paths
 
     for paths in group_paths(options.files):
         yield from split_job(options.kind, " ".join(paths), partial(check, paths))
@@ -64,7 +64,7 @@ def make_outage_jobs(options: FailoverOptions, check: Callable[[Sequence[str], L
 
 def tabulate(options: FailoverOptions, paths: Sequence[str], limits: Limits, preview: Preview | None = None) -> list[Result]:
     """Return a result for each failure of one control plane. Raises InvalidInput."""
-    from kubeproof.conformance.failover.result import check_failover
+    from kubeproof.conformance.outages.result import check_failover
 
     faults = 2 if options.pairs else 1
     release = check_release(options.release, "--release")
@@ -94,7 +94,7 @@ def tabulate_or_search(
 
 def has_only_workloads(paths: Sequence[str], limits: Limits) -> bool:
     """Return whether some files have workloads, but no control plane. A pipe is not read, since it could not be read again."""
-    from kubeproof.conformance.failover.search.reading import lacks_only_plane
+    from kubeproof.conformance.failover_search.reading import lacks_only_plane
 
     with suppress(InvalidInput, LimitReached):
         return all(os.path.isfile(path) or os.path.isdir(path) for path in paths) and lacks_only_plane(paths, limits)
@@ -126,7 +126,7 @@ def _make_search_jobs(options: FailoverOptions, execution: Execution) -> list[Jo
 
 def describe_cluster(options: FailoverOptions, limits: Limits) -> list[str]:
     """Return the lines of a description of one control plane. Raises InvalidInput and LimitReached."""
-    from kubeproof.conformance.failover.describing import format_description
-    from kubeproof.conformance.failover.inputs.reading import read_spec
+    from kubeproof.conformance.outages.describing import format_description
+    from kubeproof.conformance.outages.inputs.reading import read_spec
 
     return format_description(read_spec(options.files, limits, check_release(options.release, "--release")))

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.commands.failover.outages import SUBJECTS, find_excess, name_column, name_first
-from kubeproof.conformance.failover.advice.caveats import assume_correct_code
-from kubeproof.conformance.failover.inputs.periods import format_seconds
+from kubeproof.conformance.outages.advice.caveats import assume_correct_code
+from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails
 from kubeproof.conformance.run.english import join_with_and

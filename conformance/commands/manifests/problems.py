@@ -256,7 +256,7 @@ def describe_hazards(results: Sequence[Result]) -> Iterator[Problem]:
     for result in results:
         if not (isinstance(result.details, ManifestsDetails) and (hazards := result.details.hazards)):
             continue
-        from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS  # It is slow to import.
+        from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS  # It is slow to import.
 
         file = shlex.quote(result.subject) if os.path.isfile(result.subject) else "FILE"
         workloads = name_few(name for names in hazards.values() for name in names)

@@ -84,7 +84,7 @@ COMPONENTS = (
         source="election",
         specifications="election control_plane",
         failover="election-failover",
-        comparison="tests/conformance/failover/test_real_times.py",
+        comparison="tests/conformance/outages/test_real_times.py",
     ),
     Component(
         name="coordinated election",

@@ -175,7 +175,7 @@ def _name_release(
     """Return the release of the command line for a scenario of Kubernetes, or the repository's unless it has its own."""
     if not (selected or default):
         return None
-    from kubeproof.conformance.failover.search.reading import has_own_release
+    from kubeproof.conformance.failover_search.reading import has_own_release
     from kubeproof.conformance.scenarios.scenario import load, names_release
 
     settings = list_assignments(options.settings)

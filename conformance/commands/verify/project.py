@@ -15,9 +15,9 @@ from kubeproof.conformance.commands.conform.component.options import ComponentOp
 from kubeproof.conformance.commands.conform.elector.options import ElectorOptions
 from kubeproof.conformance.commands.conform.store.options import StoreOptions
 from kubeproof.conformance.commands.designs.options import DesignOptions
+from kubeproof.conformance.commands.election_timers.options import TimingOptions
 from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.failover.options import FailoverOptions
-from kubeproof.conformance.commands.failover_time.options import TimingOptions
 from kubeproof.conformance.commands.interaction.options import InteractionOptions
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.operator.options import OperatorOptions

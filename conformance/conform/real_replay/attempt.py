@@ -28,12 +28,17 @@ from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refu
 from kubeproof.conformance.conform.real_replay.writes import PATIENCE_S, Writes
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
-from kubeproof.conformance.systems.kubernetes.model.failover.controllers import CLAIM_PROTECTION, COLLECTORS, POD_COLLECTOR
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS
-from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, REPLICA
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, RECONNECT, TICK
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers, Request, Step, Takeover
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import syncs
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.controllers import (
+    CLAIM_PROTECTION,
+    COLLECTORS,
+    POD_COLLECTOR,
+)
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import BUDGETS
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import BACKUP, REPLICA
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import ARRIVE, DISCONNECT, RECONNECT, TICK
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Containers, Request, Step, Takeover
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import NODES, PODS, REPLICA_SETS

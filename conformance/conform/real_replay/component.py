@@ -21,8 +21,8 @@ from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.operators.harness.activity import get_probe
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
-from kubeproof.conformance.systems.kubernetes.model.failover import syncs
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import syncs
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import LEASES
 from kubeproof.impl.control_plane.names import SCHEDULER

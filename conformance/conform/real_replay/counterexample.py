@@ -22,11 +22,12 @@ from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated_election.model import SYSTEM as ELECTION
-from kubeproof.conformance.systems.kubernetes.model.failover import conditions, faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request, Step
+from kubeproof.conformance.systems.kubernetes.failover_model.checks import conditions
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Given
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.states.roster import Action
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Request, Step
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.control_plane.names import SCHEDULER

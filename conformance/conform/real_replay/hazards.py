@@ -14,8 +14,8 @@ from itertools import combinations, pairwise, permutations
 from typing import NamedTuple
 
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import MANAGER
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Containers
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.amounts import format_amount
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_kind_and_name

@@ -18,10 +18,11 @@ from kubeproof.conformance.conform.real_replay.component import Component
 from kubeproof.conformance.conform.real_replay.counterexample import RecordedStep
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, syncs
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import DISCONNECT
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Takeover
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import syncs
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DISCONNECT
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Takeover
 
 TIMED_TAKEOVERS = (faults.PAUSE, faults.PARTITION)
 POLL_S = 0.03

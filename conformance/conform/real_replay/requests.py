@@ -10,8 +10,8 @@ from __future__ import annotations
 import re
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.fidelity import Fidelity
-from kubeproof.conformance.systems.kubernetes.model.failover.items import normalize_stored
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.fidelity import Fidelity
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import normalize_stored
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import Object, Resource

@@ -31,9 +31,9 @@ from kubeproof.conformance.conform.real_replay.requests import (
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import USER
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Request
+from kubeproof.conformance.systems.kubernetes.failover_model.reductions.shortcuts import SOME_NODE
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import USER
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Request
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, Object

@@ -24,7 +24,7 @@ from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown
 from kubeproof.conformance.run.renaming import Renaming
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
-from kubeproof.conformance.systems.kubernetes.model.failover.given import Given
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Given
 
 FAILOVER = "failover"
 ANSWERED = (FAILOVER, "coordinated-election", "operator-lease")

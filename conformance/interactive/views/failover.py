@@ -26,14 +26,12 @@ from kubeproof.conformance.interactive.views.parts import (
     Request,
     StoredObject,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, OUTAGES, Item, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.labels import describe_requests
-from kubeproof.conformance.systems.kubernetes.model.failover.names import Names
-from kubeproof.conformance.systems.kubernetes.model.failover.narration import COLLECTIONS, name_role
-from kubeproof.conformance.systems.kubernetes.model.failover.reductions import reduce_for_budget
-from kubeproof.conformance.systems.kubernetes.model.failover.roster import Roster
-from kubeproof.conformance.systems.kubernetes.model.failover.state import (
+from kubeproof.conformance.systems.kubernetes.failover_model.reductions.reductions import reduce_for_budget
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import Task, select_relevant
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import list_running_containers, select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import BUDGETS, OUTAGES, Item, Items
+from kubeproof.conformance.systems.kubernetes.failover_model.states.roster import Roster
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import (
     BACKUP,
     FORMER,
     NETWORK,
@@ -42,8 +40,10 @@ from kubeproof.conformance.systems.kubernetes.model.failover.state import (
     State,
     select_stored,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task, select_relevant
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers, select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.labels import describe_requests
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.names import Names
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.narration import COLLECTIONS, name_role
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.controllers.pods import is_deleted, is_ready

@@ -18,8 +18,8 @@ from kubeproof.conformance.workers.executor import WorkerLost
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
-from tests.conformance.failover.test_result import ANTI_AFFINITY, make_workload, make_zones
 from tests.conformance.manifests import builders as b
+from tests.conformance.outages.test_result import ANTI_AFFINITY, make_workload, make_zones
 from tests.timing import expire_after
 
 LONGER = THOROUGH * GROWTH

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from tests import commands
 
 TABLE = Path(__file__).with_name("failover_hazards.tsv")

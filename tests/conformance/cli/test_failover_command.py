@@ -9,7 +9,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore import cli as explore
-from tests.conformance.failover.clusters import make_zones, write
+from tests.conformance.outages.clusters import make_zones, write
 
 ROOT = Path(__file__).parents[3]
 ALL_FAULTS = "fault=crash,pause,partition,apiserver,etcd-leader,machine,restore,node"
@@ -242,7 +242,7 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
 
 
 def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
-    monkeypatch.setattr("kubeproof.conformance.failover.search.result.STATES_MAX", 10)
+    monkeypatch.setattr("kubeproof.conformance.failover_search.result.STATES_MAX", 10)
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
     assert text.partition("HAZARD")[0].count("fix:") == 1

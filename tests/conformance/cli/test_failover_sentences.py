@@ -6,14 +6,15 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, format_amounts, format_untried, summarize_bounds
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, GUARANTEES, HARMS, state_guarantees
-from kubeproof.conformance.failover.search.result import ALL_HAZARDS
+from kubeproof.conformance.failover_search.result import ALL_HAZARDS
 from kubeproof.conformance.report.steps import merge_repeated_steps
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
 from kubeproof.conformance.run.failures import name_faults
 from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
 from kubeproof.conformance.systems.coordinated_election.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.election.takeover import TAKEN_OVER
-from kubeproof.conformance.systems.kubernetes.model.failover import faults, properties
+from kubeproof.conformance.systems.kubernetes.failover_model.checks import properties
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 
 
 def test_each_fault_hazard_and_guarantee_has_its_words():

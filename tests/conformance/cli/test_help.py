@@ -24,7 +24,7 @@ from kubeproof.conformance.record.etcd.faults import FAULTS as RECORDED_FAULTS
 from kubeproof.conformance.run.failures import SEARCH, name_failure
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.coverage import list_property_ids
-from kubeproof.conformance.systems.kubernetes.model.failover import model as failover
+from kubeproof.conformance.systems.kubernetes.failover_model import model as failover
 from kubeproof.models import catalogue
 from tools.manual.commands import summarize
 from tools.manual.scenarios import all_scenarios, list_models
@@ -33,7 +33,7 @@ ROOT = Path(__file__).parents[3]
 TAKE_AN_ID = {"Account", "Agreement", "Broken", "Excuse", "Finding", "Need", "Property", "Recoverable", "Eventually"}
 CATALOGUES = """
     conform.apiserver.hazards:HAZARDS conform.generated.excusing:EXCUSES conform.tester:PROPERTIES
-    failover.inputs.reading:LIMITS
+    outages.inputs.reading:LIMITS
     nodes.properties:STEP_PROPERTIES operators.properties:PROPERTIES operators.properties:DOUBTS proofs.work:CONTROLS
     systems.etcd.histories.judge:SUBJECTS systems.etcd.members:LACKING systems.etcd.simulation.simulate:LACKING
     systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES

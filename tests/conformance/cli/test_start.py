@@ -33,10 +33,11 @@ NEVER = {
     "kubeproof.impl.apiserver.cel.checker",
 }
 FOREIGN = {
-    "manifests": {f"{K}.logs", f"{K}.model", "kubeproof.conformance.failover", "kubeproof.impl.raft"},
+    "manifests": {f"{K}.logs", f"{K}.model", f"{K}.failover_model", "kubeproof.conformance.outages", "kubeproof.impl.raft"},
     "check": {
         "kubeproof.conformance.manifests.problem",
         f"{K}.model",
+        f"{K}.failover_model",
         "kubeproof.impl.store",
         "kubeproof.impl.controllers",
         "yaml",

@@ -14,8 +14,8 @@ from kubeproof.conformance.interactive.screen import Progress
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.sharing import Sharing
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from tests.commands import ROOT
 
 ALL_FAULTS = f"fault={','.join(faults.KINDS)}"

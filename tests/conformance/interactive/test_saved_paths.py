@@ -11,9 +11,9 @@ from kubeproof.conformance.commands.explore.stepping import Origin
 from kubeproof.conformance.interactive.page.site import Place, Site
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.scenarios.by_hand import PREVENTS_OUTAGE
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import PREVENTIONS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import PREVENTIONS
 from tests.commands import ROOT, run
-from tests.conformance.failover.clusters import write
+from tests.conformance.outages.clusters import write
 
 BILLING = ROOT / "conformance/cli/examples/billing.yaml"
 

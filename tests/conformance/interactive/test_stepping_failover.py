@@ -18,10 +18,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import BY_HAND
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import OVERVIEW, WORKLOADS
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import OVERVIEW, WORKLOADS
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import BY_HAND
 from tests.commands import run
 from tests.sampling import sample_first
 

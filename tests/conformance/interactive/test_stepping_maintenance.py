@@ -7,13 +7,13 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
-from kubeproof.conformance.failover.bounds.bounds import Bounds
-from kubeproof.conformance.failover.bounds.outcomes import list_outcomes
-from kubeproof.conformance.failover.inputs.steps import Action as Verb
+from kubeproof.conformance.outages.bounds.bounds import Bounds
+from kubeproof.conformance.outages.bounds.outcomes import list_outcomes
+from kubeproof.conformance.outages.inputs.steps import Action as Verb
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.model.failover.roster import Action, Machine, Roster
-from tests.conformance.failover.clusters import make_zones, read
+from kubeproof.conformance.systems.kubernetes.failover_model.states.roster import Action, Machine, Roster
+from tests.conformance.outages.clusters import make_zones, read
 from tests.sampling import sample
 
 JOIN = ("creates the machine cp-3", "adds etcd-3 as a learner", "starts cp-3")

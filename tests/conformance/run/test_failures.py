@@ -8,10 +8,10 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.failover.inputs import failures as outages
 from kubeproof.conformance.interactive.page.site import list_settings
 from kubeproof.conformance.manifests.accepted import Acceptance
 from kubeproof.conformance.manifests.events import EVENTS, name_event, parse_event
+from kubeproof.conformance.outages.inputs import failures as outages
 from kubeproof.conformance.run.failures import (
     FAILURES,
     MANIFESTS,
@@ -26,7 +26,7 @@ from kubeproof.conformance.run.failures import (
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.sweep.faults import KINDS as SWEPT
-from kubeproof.conformance.systems.kubernetes.model.failover import faults as searched
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults as searched
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.impl.control_plane.faults import FAULTS as SIMULATED
 

@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.failover.search import scheduling, sizing
+from kubeproof.conformance.failover_search import scheduling, sizing
 from kubeproof.conformance.run import kept, unfinished
 from kubeproof.conformance.run.kept import Entry
 from kubeproof.conformance.run.result import Result

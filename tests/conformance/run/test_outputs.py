@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.configuration import expand_patterns
-from kubeproof.conformance.failover.inputs.discovery import open_texts
+from kubeproof.conformance.outages.inputs.discovery import open_texts
 from kubeproof.conformance.run.folders import list_files
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.output_kinds import MARK

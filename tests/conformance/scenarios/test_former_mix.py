@@ -9,9 +9,9 @@ import pytest
 import kubeproof
 from kubeproof.conformance.commands.configuration import read_project, read_release
 from kubeproof.conformance.commands.options import list_assignments
-from kubeproof.conformance.failover.inputs.reading import read_spec
 from kubeproof.conformance.interactive.runs import open_run
 from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput

@@ -5,7 +5,7 @@ The difference between two tables is read from `--json`, which has every time.
 
 import json
 
-from tests.conformance.failover.clusters import BALANCER, make_workload, make_zones
+from tests.conformance.outages.clusters import BALANCER, make_workload, make_zones
 from tests.demands.table import Case, Demand
 
 COMMAND = "failover cluster.json --seeds 0 --json"

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.conformance.failover.clusters import make_workload, make_zones
+from tests.conformance.outages.clusters import make_workload, make_zones
 from tests.demands.table import Case, Demand, NoDemand, SameAs
 
 WEB = {"web.json": json.dumps(make_workload(replicas=1))}

@@ -10,15 +10,15 @@ from kubeproof.conformance.explore.system import Property
 from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.election.takeover import TWO_LEADERS, find_overlap
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import SCHEDULER
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import Job
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import OUTAGE, PAUSE, RESTORE
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import Move, Settings
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.users import SCALINGS
 from kubeproof.conformance.systems.kubernetes.hazard_impact.durations import compute_duration
 from kubeproof.conformance.systems.kubernetes.hazard_impact.extents import measure_extent
 from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import Aftermath
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import OUTAGE, PAUSE, RESTORE
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Move, Settings
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import SCHEDULER
-from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Job
 
 
 def answer_path(hazard: Property, path: Sequence[Move], settings: Settings, aftermath: Aftermath) -> HazardAnswer:

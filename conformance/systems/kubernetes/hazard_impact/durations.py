@@ -20,12 +20,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, FORMER, NETWORK, REPLICA, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import ARRIVE, DISCONNECT, STALE, Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import EVICTION, NODE_MONITOR, is_healthy
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import EVICTION, NODE_MONITOR, is_healthy
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import CURRENT, FORMER, NETWORK, REPLICA, State
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import ARRIVE, DISCONNECT, STALE, Move
 from kubeproof.conformance.systems.kubernetes.objects import fields
 
 TAKEOVERS = (faults.CRASH, faults.PAUSE, faults.PARTITION, faults.MACHINE)

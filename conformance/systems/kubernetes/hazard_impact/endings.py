@@ -12,7 +12,7 @@ from numpy.typing import ArrayLike
 
 from kubeproof.conformance.explore.routes import UNREACHED, Adjacency, Mask, split_edges
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.systems.kubernetes.model.failover.work_queue import RESYNC
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.work_queue import RESYNC
 
 
 class Ending(NamedTuple):

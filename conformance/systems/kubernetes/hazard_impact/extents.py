@@ -13,13 +13,13 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.run.details.exploration import HazardExtent
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.history import count_healthy_pods
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import count_requested_pods, list_unfinished_jobs
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import list_running_containers, select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import BUDGETS, Items
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import Settings
 from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import COPIES, NEIGHBOURS
-from kubeproof.conformance.systems.kubernetes.model.failover.history import count_healthy_pods
-from kubeproof.conformance.systems.kubernetes.model.failover.items import BUDGETS, Items
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import count_requested_pods, list_unfinished_jobs
-from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import Settings
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import list_running_containers, select_collection
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.controllers.pods import has_ended, is_active
 

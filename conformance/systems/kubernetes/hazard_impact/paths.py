@@ -14,15 +14,15 @@ from numpy.typing import NDArray
 
 from kubeproof.conformance.explore.routes import UNREACHED, Adjacency, Routes, split_edges
 from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
+from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DISCONNECT, FAULTS, Move
 from kubeproof.conformance.systems.kubernetes.hazard_impact.durations import (
     lacks_evicting_taints,
     lacks_former_writes,
     lacks_lost_nodes,
     lacks_own_delays,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.state import State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import DISCONNECT, FAULTS, Move
-from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
 
 
 class FaultGraph:

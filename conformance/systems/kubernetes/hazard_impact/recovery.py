@@ -19,12 +19,16 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Property
 from kubeproof.conformance.run.details.exploration import HazardRecovery
-from kubeproof.conformance.systems.kubernetes.model.failover.given_plane import GivenPlane
-from kubeproof.conformance.systems.kubernetes.model.failover.state import FORMER, State
-from kubeproof.conformance.systems.kubernetes.model.failover.steps import RECONNECT, Move
-from kubeproof.conformance.systems.kubernetes.model.failover.syncs import KUBELET
-from kubeproof.conformance.systems.kubernetes.model.failover.unbounded import happens_by_itself
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Workload, list_running_containers, select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import KUBELET
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import (
+    Workload,
+    list_running_containers,
+    select_collection,
+)
+from kubeproof.conformance.systems.kubernetes.failover_model.states.state import FORMER, State
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import RECONNECT, Move
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import happens_by_itself
 from kubeproof.impl.controllers.pods import is_deleted
 
 ListMoves = Callable[[State], Iterable[Move]]

@@ -8,5 +8,7 @@ as state machines, so that the explorer can try every interleaving of their requ
   building blocks.
 - `normalization` and `lazy_delivery` keep the state space small, and `narration` describes counterexamples.
 - `objects` builds the requests that create nodes, pods and workloads.
-- `failover/` is a separate, faster model of workloads during a leader failover. `operator/` explores users' operators.
+- `operator/` explores users' operators.
+
+../failover_model/ is a separate, faster model of workloads during a leader failover.
 """

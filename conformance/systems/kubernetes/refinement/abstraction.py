@@ -5,7 +5,8 @@ relations for the objects stored so far, and `explain`, which names the actions 
 that sets a pod's nodeName becomes `("bind", {"p": pod, "k": node})`. conformance/refinement/ then checks that these actions are
 enabled, and lead from the state before the write to the state after it.
 
-A mapping does not depend on which system has made the writes: store.py, scripted/steps.py and failover/steps.py supply them.
+A mapping does not depend on which system has made the writes: store.py, scripted/steps.py and failover_model/steps.py supply
+them.
 """
 
 from __future__ import annotations

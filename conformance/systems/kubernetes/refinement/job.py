@@ -7,7 +7,7 @@ are known, so `conform` and `check` try each state that its caches may have.
 `StoredJob` is the true state. `list_deliveries` and `name_decision` only read it. `Job` follows the writes: its methods update
 that state and the requests in flight, and append the actions that justify each update.
 
-This module serves scripts and real writes. failover/jobs.py adds requests that fail or arrive late.
+This module serves scripts and real writes. failover_model/jobs.py adds requests that fail or arrive late.
 """
 
 from __future__ import annotations

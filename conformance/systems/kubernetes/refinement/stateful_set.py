@@ -4,8 +4,8 @@ The specification proves that there is one pod for each ordinal, that none is de
 converge. The mapping (see abstraction.py) takes a pod's host name as its ordinal, since that is how its peers know it. If its
 name in the store differs, the specification rejects its creation.
 
-There is one process at a time, and a request is applied in the step that sends it. failover/stateful_set.py has the other cases.
-In scripts, a creation or deletion is checked against the controller's cache. Where only writes are known, as of a real
+There is one process at a time, and a request is applied in the step that sends it. failover_model/stateful_set.py has the other
+cases. In scripts, a creation or deletion is checked against the controller's cache. Where only writes are known, as of a real
 controller, it is checked against the stored pods, and against the last state in which the pod before was ready.
 
 When all informers of a script have caught up, the mapping declares the work queue empty. The specification allows that only if no

@@ -2,7 +2,7 @@
 
 Writes do not show what a controller has cached. So each resize is mapped (see abstraction.py) as if its sender had observed all
 objects, and as if it had arrived at once. The ReplicaSet controller may act on the largest size since it last reported a current
-observedGeneration. The subclasses in scripted/surge.py and failover/surge.py replace these assumptions by the real caches.
+observedGeneration. The subclasses in scripted/surge.py and failover_model/surge.py replace these assumptions by the real caches.
 """
 
 from __future__ import annotations

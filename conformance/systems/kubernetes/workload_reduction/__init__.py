@@ -1,4 +1,4 @@
-"""Makes a user's workloads small enough for the model of failover (model/failover).
+"""Makes a user's workloads small enough for the model of failover (failover_model).
 
     discovery   the workloads among the user's objects, and why others cannot be searched
     placement   where the pods of a workload can run
@@ -9,5 +9,5 @@
     omissions   what its model can lack, and which properties that hides
     survey      a short search for the hazards of workloads, which `kubeproof failover` and `kubeproof manifests` print
 
-`kubeproof explore failover FILE...` (conformance/failover/search) searches the same models completely.
+`kubeproof explore failover FILE...` (conformance/failover_search) searches the same models completely.
 """

@@ -13,7 +13,7 @@ from itertools import pairwise
 from math import ceil
 
 from kubeproof.conformance.systems.election.failover_time import DEAD_CONNECTION_S, Timing, compute_takeover_time
-from kubeproof.conformance.systems.kubernetes.model.failover.given import DEADLINE
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver import schedules
 

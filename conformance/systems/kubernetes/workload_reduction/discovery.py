@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.systems.election.failover_time import Timing
-from kubeproof.conformance.systems.kubernetes.model.failover.given import PODS_PER_NODE_MAX
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.workload_reduction.neighbours import note_neighbours

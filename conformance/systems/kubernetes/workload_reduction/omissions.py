@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import CONVERGES
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import CONVERGES
 
 PINNED_POD = "pinned_pod"
 """The hazard of findings/scheduler-pinned-pod.md. No search can reach it, since the model's scheduler knows no claims."""

@@ -12,8 +12,8 @@ from functools import cached_property
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.systems.election.failover_time import Timing
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
-from kubeproof.conformance.systems.kubernetes.model.failover.given import (
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import CONVERGES
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import (
     CREATION,
     DEADLINE,
     DELETION,
@@ -28,10 +28,10 @@ from kubeproof.conformance.systems.kubernetes.model.failover.given import (
     Given,
     Quota,
 )
-from kubeproof.conformance.systems.kubernetes.model.failover.items import TOKEN
-from kubeproof.conformance.systems.kubernetes.model.failover.placing import NO_SCHEDULE
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import CONVERGES
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import DELETE, make_claim_template
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.placing import NO_SCHEDULE
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import DELETE, make_claim_template
+from kubeproof.conformance.systems.kubernetes.failover_model.states.items import TOKEN
+from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.workload_reduction import omissions

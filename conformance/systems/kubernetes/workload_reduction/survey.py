@@ -19,9 +19,9 @@ import msgspec
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.systems.kubernetes.model.failover import model
-from kubeproof.conformance.systems.kubernetes.model.failover.faults import PAUSE, read_faults
-from kubeproof.conformance.systems.kubernetes.model.failover.given import Activity
+from kubeproof.conformance.systems.kubernetes.failover_model import model
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Activity
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import PAUSE, read_faults
 from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import UserWorkload, omit_names
 from kubeproof.impl.release import Release
 

@@ -3,8 +3,8 @@
 import pytest
 
 from kubeproof.conformance.conform.real_replay.hazards import CHECKS, Change, Observation
-from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
-from kubeproof.conformance.systems.kubernetes.model.failover.transcript import Containers
+from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
+from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Containers
 
 OWNED = {"ownerReferences": [{"uid": "web", "controller": True}]}
 

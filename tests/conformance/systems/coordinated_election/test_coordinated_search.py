@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.coordinated_election.state import TICK_S
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.election import attempt, coordinator
-from tests.conformance.failover.clusters import SCHEDULER, write
+from tests.conformance.outages.clusters import SCHEDULER, write
 
 GATE = "CoordinatedLeaderElection=true"
 SPEC = "coordinated_election"

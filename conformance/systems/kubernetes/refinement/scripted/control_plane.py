@@ -6,7 +6,7 @@ exceeded, by having each creation and binding supply an "assignment" of a replic
 
 Each decision is checked against the cache that the leader has at that moment. Its own writes count as unanswered until that cache
 has them, like expectations. A scale-down takes effect when all informers have caught up. In a script no request of a process is
-applied after its crash, so a crash is mapped as a takeover by a successor. ../failover/control_plane.py covers two leaders.
+applied after its crash, so a crash is mapped as a takeover by a successor. ../failover_model/control_plane.py covers two leaders.
 """
 
 from __future__ import annotations

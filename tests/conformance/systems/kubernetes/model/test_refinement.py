@@ -20,7 +20,7 @@ from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 from kubeproof.impl.scheduler.plugins import requests
 from tests.conformance.refinement.inductive import hold_in_every_state
-from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.conformance.systems.kubernetes.failover_model.searches import explore_unchecked, find_rejections
 from tests.sampling import sample_first
 
 FIXES = {"failed-ordinal": "deletes_with_uid"}

@@ -13,12 +13,12 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.impl.client.controller import sent_unless_gone
 from kubeproof.impl.client.requests import delete
 from kubeproof.impl.release import Release
 from kubeproof.models.ownership.state import owner, removed
-from tests.conformance.systems.kubernetes.model.searches import explore_unchecked, find_rejections
+from tests.conformance.systems.kubernetes.failover_model.searches import explore_unchecked, find_rejections
 from tests.sampling import sample, sample_first
 
 TWO_LEADERS = Path(__file__).parents[5] / "traces/specifications/audit/two-leaders-owners.log.gz"

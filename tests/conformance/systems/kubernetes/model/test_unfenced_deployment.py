@@ -9,9 +9,9 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
-from kubeproof.conformance.systems.kubernetes.model import failover
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes import failover_model
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.impl.controllers.rollout import Rollout, size
 from kubeproof.impl.release import Release
 from tests.sampling import sample, sample_first
@@ -23,7 +23,7 @@ class Search:
     """A rolling update with a maxSurge of 1."""
 
     def __init__(self, **settings):
-        model = failover.model(**{"workload": "deployment", "fault": "pause", "nodes": 1, "delays": 0} | settings)
+        model = failover_model.model(**{"workload": "deployment", "fault": "pause", "nodes": 1, "delays": 0} | settings)
         self._search = WholeExploration(model, Limits())
         with suppress(Broken):
             self._search.run()

@@ -10,11 +10,11 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
-from kubeproof.conformance.systems.kubernetes.model import failover
+from kubeproof.conformance.systems.kubernetes import failover_model
+from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import select_collection
+from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.model.cluster import Cluster, ClusterProperty
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
-from kubeproof.conformance.systems.kubernetes.model.failover import faults
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import select_collection
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, create_node, create_pod
 from kubeproof.conformance.systems.kubernetes.model.scheduling import SchedulerProgram
 from kubeproof.conformance.systems.kubernetes.model.users import User, send
@@ -31,7 +31,7 @@ RECOVERS = "scheduling.scheduling_recovers"
 
 
 def explore_failover(**settings):
-    model = failover.model(**{"workload": "replicaset", "replicas": 2} | settings)
+    model = failover_model.model(**{"workload": "replicaset", "replicas": 2} | settings)
     search = WholeExploration(model, Limits())
     search.run()
     return model, [*search.taken_steps()]

@@ -1,0 +1,22 @@
+"""Warns of the entries of `accept` that no failure has needed, since each would hide its outage if that came back."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec
+from kubeproof.conformance.run.details.failover import Concern, FailoverDetails
+from kubeproof.conformance.run.result import Result
+
+FIX = "remove it, since it would hide an outage if that came back"
+
+
+def warn_of_unneeded(results: Sequence[Result], spec: ClusterSpec) -> None:
+    """Add a concern to the row of each accepted failure that holds by itself, as do the other rows that its entry covers."""
+    rows = [result.get_details(FailoverDetails) for result in results]
+    unsettled = [row for row, result in zip(rows, results, strict=True) if row.accepted is not None or not result]
+    needed = {name for row in unsettled for name in (row.failure, *row.within)}
+    for row in rows:
+        if row.failure in spec.accepted and row.failure not in needed:
+            sentence = f'this run has not needed the entry "{row.failure}" of `accept`'
+            row.concerns.append(Concern(sentence, [], [spec.lines.locate_key("accept")], FIX))

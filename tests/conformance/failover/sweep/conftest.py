@@ -1,8 +1,0 @@
-import pytest
-
-from tests.conformance.failover.sweep.sweeping import Sweeper
-
-
-@pytest.fixture
-def sweeper(tmp_path, monkeypatch):
-    return Sweeper(tmp_path, monkeypatch)
