@@ -10,7 +10,7 @@ CASES = [
     ("conformance.explore.dependencies:_IMPORT.findall", "import(", "#"),
     ("conformance.explore.dependencies:_NAME.findall", "", " "),
     ("conformance.explore.dependencies:_NEVER_RUN.findall", "if TYPE_CHECKING:\n", " "),
-    ("conformance.operators.harness.last_error:FRAME.match", "", "."),
+    ("conformance.operators.harness.sandbox.last_error:FRAME.match", "", "."),
     ("conformance.operators.plan:LOADS_CODE.fullmatch", "", "JAVA_"),
     ("conformance.scenarios.reading:NOT_DECIMAL.fullmatch", "", ":"),
     (f"{K}.recorded_responses.apiserver.references:REFERENCE.findall", "", "{{0:a"),

@@ -14,7 +14,7 @@ from kubeproof.conformance.conform.cluster.comparison.controllers import SUBJECT
 from kubeproof.conformance.conform.cluster.survey import load_probes
 from kubeproof.conformance.conform.cluster.trace import actors
 from kubeproof.conformance.conform.generated.grammar import load_families
-from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY, list_rules_without_row
+from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY, list_rules_without_row
 from kubeproof.conformance.systems.kubernetes.rules.authority import WRITABLE
 from kubeproof.impl.control_plane.names import ACCOUNTS, ALL_ACCOUNTS
 from kubeproof.impl.controllers import all_controllers
@@ -49,7 +49,7 @@ TABLES = {
         WRITABLE,
         dict.fromkeys((NAMESPACES, TOKENS, "root-ca-cert-publisher", "service-account-controller"), "it updates none of KINDS"),
     ),
-    "conformance/operators/harness/rules.py": Table(
+    "conformance/operators/harness/control_plane/rules.py": Table(
         list_accounts(name for names in ESTABLISHED_BY.values() for name in names),
         dict.fromkeys((TOKENS, "pod-garbage-collector", "pv-protection-controller"), "it has no rule about the converged state"),
     ),
@@ -82,4 +82,6 @@ def test_the_recipe_for_a_controller_links_each_table():
 
 
 def test_each_rule_about_the_converged_state_names_its_controllers():
-    assert list_rules_without_row() == [], "add these rules to ESTABLISHED_BY in conformance/operators/harness/rules.py"
+    assert list_rules_without_row() == [], (
+        "add these rules to ESTABLISHED_BY in conformance/operators/harness/control_plane/rules.py"
+    )

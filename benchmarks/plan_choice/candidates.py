@@ -32,10 +32,10 @@ from kubeproof.conformance.conform.cluster.survey import load_probes
 from kubeproof.conformance.conform.cluster.trace.completion import Fields
 from kubeproof.conformance.conform.generated.grammar import Family, load_families, read_grammar
 from kubeproof.conformance.conform.generated.moves import MoveChooser
-from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY
+from kubeproof.conformance.operators.harness.control_plane.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.harness.inputs import Operator, Step
-from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY
-from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.plan import format_step
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded

@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 
-from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.endpoint import Call
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.endpoint import Call
+from kubeproof.conformance.operators.harness.control_plane.steps import list_by_age
 from kubeproof.conformance.operators.harness.record import Key, Record
-from kubeproof.conformance.operators.harness.replica import Replica
-from kubeproof.conformance.operators.harness.service import Outcome, Service
-from kubeproof.conformance.operators.harness.steps import list_by_age
+from kubeproof.conformance.operators.harness.replicas.replica import Replica
+from kubeproof.conformance.operators.harness.replicas.service import Outcome, Service
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, name
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object

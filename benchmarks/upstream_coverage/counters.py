@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 from unittest.mock import patch
 
-from kubeproof.conformance.operators.harness.process import DEATH_S, ProcessTree
+from kubeproof.conformance.operators.harness.sandbox.process import DEATH_S, ProcessTree
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.release import Release
 

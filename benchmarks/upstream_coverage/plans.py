@@ -22,13 +22,13 @@ from kubeproof.conformance.conform.known_flaws.scene import excuse_findings
 from kubeproof.conformance.conform.scripts import list_scripts, make_script_plan
 from kubeproof.conformance.conform.versions import has_reference
 from kubeproof.conformance.operators.harness import play
+from kubeproof.conformance.operators.harness.control_plane.preparation import prepare
+from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_RANGES
+from kubeproof.conformance.operators.harness.control_plane.steps import list_requests
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
-from kubeproof.conformance.operators.harness.preparation import prepare
 from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, RecordedWrite, State
-from kubeproof.conformance.operators.harness.replacement import NODE_RANGES
+from kubeproof.conformance.operators.harness.replicas.service import Service
 from kubeproof.conformance.operators.harness.runner import Harness
-from kubeproof.conformance.operators.harness.service import Service
-from kubeproof.conformance.operators.harness.steps import list_requests
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.impl.apiserver.strategy import Object

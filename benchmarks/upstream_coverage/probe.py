@@ -25,7 +25,7 @@ from typing import NamedTuple, cast
 
 import yaml
 
-from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, Fault, FaultKind, Point, Step
 from kubeproof.conformance.operators.plan import Plan, parse_plan
 from kubeproof.conformance.operators.plan.steps import MODIFIERS, WRITING

@@ -30,10 +30,10 @@ from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
+from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE, TAINT_EVICTION
+from kubeproof.conformance.operators.harness.control_plane.scripts import load_script
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.record import Record, find_witness
-from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
-from kubeproof.conformance.operators.harness.scripts import load_script
 from kubeproof.conformance.operators.hazards import ExpectedViolation, collect_conditions
 from kubeproof.conformance.operators.ledger import DECIDED, Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options

@@ -13,8 +13,14 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.operators.harness.control_plane.replacement import (
+    AUTOSCALER,
+    BINDER,
+    NODE_RANGES,
+    TAINT_EVICTION,
+    read_flags,
+)
 from kubeproof.conformance.operators.harness.record import Record
-from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, BINDER, NODE_RANGES, TAINT_EVICTION, read_flags
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.impl.control_plane import names

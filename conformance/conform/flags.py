@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-from kubeproof.conformance.operators.harness.replacement import (
+from kubeproof.conformance.operators.harness.control_plane.replacement import (
     ATTACHER,
     AUTOSCALER,
     BINDER,

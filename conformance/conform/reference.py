@@ -2,16 +2,16 @@
 
 tester.py repeats each test on the reference, under the same faults, and compares the two. For a fair comparison, the twin runs
 the same controllers, with the same timers, the same kind of initial list and the nearest release. The result is a
-pseudo-command, which the harness runs in its own process (operators/harness/in_process.py).
+pseudo-command, which the harness runs in its own process (operators/harness/control_plane/in_process.py).
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from kubeproof.conformance.operators.harness.in_process import RELEASE, STALE_LISTS
+from kubeproof.conformance.operators.harness.control_plane.in_process import RELEASE, STALE_LISTS
+from kubeproof.conformance.operators.harness.control_plane.replacement import find_timer_flags, read_flags
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
-from kubeproof.conformance.operators.harness.replacement import find_timer_flags, read_flags
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 

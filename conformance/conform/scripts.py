@@ -1,7 +1,7 @@
 """Turns the scripts that test the reference (kubernetes/scripted/) into plans for real components, for `conform --scripts`.
 
 A script qualifies if it only sends requests, decides on them, and waits. Each of its actions, from its setup on, is one step,
-which harness/scripts.py takes. The plan has the name of the script's scenario.
+which harness/control_plane/scripts.py takes. The plan has the name of the script's scenario.
 
 Scripts run without faults, unless `--only` selects some. A script waits in real time, so some take minutes. Its cluster has
 only the processes that the script names, and the rules that are specific to scripts are not checked.
@@ -10,8 +10,8 @@ only the processes that the script names, and the rules that are specific to scr
 from __future__ import annotations
 
 from kubeproof.conformance.conform.components import Component
+from kubeproof.conformance.operators.harness.control_plane.scripts import list_actions, load_script
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.scripts import list_actions, load_script
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.systems.kubernetes.rules.nodes import ENDED_MAX, LARGE
 from kubeproof.conformance.systems.kubernetes.scripted.script import Action, Converge, Decide, Script, Send, Wait

@@ -34,8 +34,8 @@ from functools import cache
 from tempfile import TemporaryDirectory
 
 from kubeproof.conformance.conform.configuration import find_configuration
+from kubeproof.conformance.operators.harness.control_plane.replacement import AUTOSCALER, Replacement
 from kubeproof.conformance.operators.harness.inputs import Operator
-from kubeproof.conformance.operators.harness.replacement import AUTOSCALER, Replacement
 from kubeproof.conformance.run.children import Watchdog
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.orphans import signal_group
@@ -55,7 +55,7 @@ class Unsupported(Exception):
 @cache
 def read_minor(command: tuple[str, ...]) -> int | None:
     """Return the minor version that a command prints for `--version`, if any. Raises InvalidInput if that is too old."""
-    from kubeproof.conformance.operators.harness.environment import inherit_environment
+    from kubeproof.conformance.operators.harness.sandbox.environment import inherit_environment
 
     # A wrapper may ignore the flag and start the component, which must then find no cluster.
     words = [*command, f"--kubeconfig={os.devnull}", "--secure-port=0", "--version"]

@@ -39,8 +39,8 @@ from kubeproof.conformance.operators.harness.inputs import (
     OperatorTest,
     Order,
 )
-from kubeproof.conformance.operators.harness.lags import LAGS, identify_lag
 from kubeproof.conformance.operators.harness.record import Record, Webhook
+from kubeproof.conformance.operators.harness.timing.lags import LAGS, identify_lag
 from kubeproof.conformance.operators.leadership import (
     HAZARDS,
     Cuts,
@@ -241,7 +241,7 @@ class Campaign(ABC):
 
     def describe_faults(self, case: Case) -> str:
         """Return what happens in a test, as a clause."""
-        from kubeproof.conformance.operators.harness.faults import describe_all
+        from kubeproof.conformance.operators.harness.faults.faults import describe_all
 
         return describe_all(case.faults, self.samples[0].kinds if self.samples else {}, self.operator.title)
 
@@ -362,9 +362,9 @@ class Campaign(ABC):
         Upgrades, races, events and the faults of leadership run in the first order. Unless the user selects tests, the races at
         most double their number.
         """
-        from kubeproof.conformance.operators.harness.events import list_events
-        from kubeproof.conformance.operators.harness.faults import list_single_faults
-        from kubeproof.conformance.operators.harness.races import list_races
+        from kubeproof.conformance.operators.harness.faults.events import list_events
+        from kubeproof.conformance.operators.harness.faults.faults import list_single_faults
+        from kubeproof.conformance.operators.harness.faults.races import list_races
 
         cases = [Case((fault,), order) for order in by_order for fault in list_single_faults(self.operator, by_order[order])]
         first = self.orders[0]
@@ -401,7 +401,7 @@ class Campaign(ABC):
 
     def _list_upgrades(self) -> list[Fault]:
         """Let the older version take all steps, to learn its writes. Raises InvalidInput if it cannot."""
-        from kubeproof.conformance.operators.harness.faults import list_upgrades
+        from kubeproof.conformance.operators.harness.faults.faults import list_upgrades
 
         if not self.operator.older:
             return []

@@ -12,9 +12,9 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.operators.harness.children import list_changed_fields
+from kubeproof.conformance.operators.harness.control_plane.server import TIME
+from kubeproof.conformance.operators.harness.faults.children import list_changed_fields
 from kubeproof.conformance.operators.harness.record import OPERATOR, RecordedWrite
-from kubeproof.conformance.operators.harness.server import TIME
 from kubeproof.conformance.operators.states import format_field_path
 
 

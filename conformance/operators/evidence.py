@@ -10,9 +10,9 @@ import re
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.effects import Effect, make_effect
+from kubeproof.conformance.operators.harness.control_plane.server import strip_bookkeeping
 from kubeproof.conformance.operators.harness.inputs import READS, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Record, RecordedWrite
-from kubeproof.conformance.operators.harness.server import strip_bookkeeping
 from kubeproof.conformance.operators.kopf_notes import strip_notes
 from kubeproof.conformance.operators.properties import (
     KEEPS_FAILING,

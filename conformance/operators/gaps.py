@@ -20,9 +20,9 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.effects import identify
-from kubeproof.conformance.operators.harness.faults import describe_write_at
+from kubeproof.conformance.operators.harness.control_plane.steps import describe_step
+from kubeproof.conformance.operators.harness.faults.faults import describe_write_at
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
-from kubeproof.conformance.operators.harness.steps import describe_step
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import NOT_REPLAYED, WITHOUT_FAULT

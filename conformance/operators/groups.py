@@ -16,7 +16,7 @@ from itertools import groupby
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, read_signature
-from kubeproof.conformance.operators.harness.faults import describe_all
+from kubeproof.conformance.operators.harness.faults.faults import describe_all
 from kubeproof.conformance.operators.harness.inputs import NEEDING_REPAIR, Fault
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, USER, Denied, Record, RecordedWrite
 from kubeproof.conformance.operators.ledger import Entry, Status

@@ -1,7 +1,8 @@
 """Finds the handlers of an operator on kopf that have failed in a fault-free run, and not succeeded since, for health.py.
 
 There are two kinds of evidence. kopf keeps the failures of a handler of changes in the object while it retries (kopf_notes.py),
-whatever the operator logs. Only the log tells of timers, daemons and the failures that are not retried (harness/handler_runs.py).
+whatever the operator logs. Only the log tells of timers, daemons and the failures that are not retried
+(harness/timeline/handler_runs.py).
 
 The log has no success for an indexer, for a daemon that still runs, or with `--quiet`. A failure is then over if its retry was
 due and has logged none. If kopf does not say when that is due, it is over if the operator has since worked on the object.

@@ -21,9 +21,9 @@ from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators import appointments, evidence, handlers, reconciles
 from kubeproof.conformance.operators.effects import Effect, identify, make_effect
-from kubeproof.conformance.operators.harness.names import DOMAIN
+from kubeproof.conformance.operators.harness.control_plane.server import only_updates_times
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
-from kubeproof.conformance.operators.harness.server import only_updates_times
+from kubeproof.conformance.operators.harness.sandbox.names import DOMAIN
 from kubeproof.conformance.operators.observation import Observer, get_written_object
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import (

@@ -1,7 +1,7 @@
 """Turns an operator's own chart, kustomization or manifests into the setup of its tests, for the key `deploy` of a plan.
 
 The tested command takes the place of one container. Its workload stays in the setup without replicas, so the API server validates
-and defaults it, and harness/container.py reads the arguments, variables and volumes from there.
+and defaults it, and harness/sandbox/container.py reads the arguments, variables and volumes from there.
 
 The objects of these manifests are added to the setup, except Helm's tests and the Jobs of hooks. Missing namespaces are
 created, and missing kinds are defined without a schema.

@@ -3,7 +3,8 @@
 `choose_rollout` says with which standbys the program runs. `plan_cuts` and `plan_handovers` derive the tests from the fault-free
 runs. A test counts only if its step makes the program write in each of these runs.
 
-harness/election.py and harness/partition.py observe what the replicas do, and `find_breaches` turns that into findings.
+harness/replicas/election.py and harness/faults/partition.py observe what the replicas do, and `find_breaches` turns that into
+findings.
 
 These are not violations:
 
@@ -37,12 +38,12 @@ from functools import partial
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.effects import Effect, identify, make_effect
-from kubeproof.conformance.operators.harness.faults import find_common
+from kubeproof.conformance.operators.harness.control_plane.server import only_updates_times, strip_bookkeeping
+from kubeproof.conformance.operators.harness.faults.faults import find_common
 from kubeproof.conformance.operators.harness.inputs import CUTS, LOOPBACK, NODE, REFERENCE, Fault, Operator, OwnContainer, Step
-from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, BreachCause, Key, Record
-from kubeproof.conformance.operators.harness.rollout import ALONE, Rollout, read_rollout
-from kubeproof.conformance.operators.harness.server import only_updates_times, strip_bookkeeping
+from kubeproof.conformance.operators.harness.replicas.rollout import ALONE, Rollout, read_rollout
+from kubeproof.conformance.operators.harness.timing.points import make_stable_name
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.properties import (
     NEVER_ELECTS,

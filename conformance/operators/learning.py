@@ -33,7 +33,7 @@ from kubeproof.conformance.operators.effects import Effect, identify, list_diffe
 from kubeproof.conformance.operators.evidence import find_failing_requests
 from kubeproof.conformance.operators.harness.inputs import Order
 from kubeproof.conformance.operators.harness.record import SKIPPED, Denied, Record
-from kubeproof.conformance.operators.harness.retries import CONFLICT
+from kubeproof.conformance.operators.harness.timing.retries import CONFLICT
 from kubeproof.conformance.operators.health import list_doubts
 from kubeproof.conformance.operators.leadership import doubt_election
 from kubeproof.conformance.operators.ledger import Case, Failure, Pass, Status

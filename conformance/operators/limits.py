@@ -10,26 +10,14 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.operators import appointments, campaign, evidence, leadership, learning, ledger, reconciles
-from kubeproof.conformance.operators.harness import (
-    cluster,
-    deployment,
-    election,
-    faults,
-    idleness,
-    inputs,
-    lock_step,
-    other_party,
-    overlap,
-    partition,
-    play,
-    reconcile_errors,
-    shutdown,
-    silence,
-    steps,
-    stubs,
-    supervisor,
-)
+from kubeproof.conformance.operators.harness import inputs, play
+from kubeproof.conformance.operators.harness.control_plane import cluster, steps
+from kubeproof.conformance.operators.harness.faults import faults, other_party, overlap, partition, shutdown
 from kubeproof.conformance.operators.harness.record import FaultLimit
+from kubeproof.conformance.operators.harness.replicas import deployment, election, supervisor
+from kubeproof.conformance.operators.harness.sandbox import stubs
+from kubeproof.conformance.operators.harness.timeline import reconcile_errors
+from kubeproof.conformance.operators.harness.timing import idleness, lock_step, silence
 
 
 class HarnessLimit(NamedTuple):

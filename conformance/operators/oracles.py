@@ -35,10 +35,10 @@ from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.allocations import ADVICE_ON_CHILDREN, may_be_order_of_children, permute
 from kubeproof.conformance.operators.churn import find_churn
 from kubeproof.conformance.operators.effects import Effect, identify, list_differences, make_effect, read_signature
-from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.faults.faults import describe
 from kubeproof.conformance.operators.harness.inputs import DETOURS, NEEDING_REPAIR, Fault, Step
-from kubeproof.conformance.operators.harness.points import make_stable_name
 from kubeproof.conformance.operators.harness.record import OPERATOR, WORKLOADS, Denied, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.timing.points import make_stable_name
 from kubeproof.conformance.operators.leadership import blame_successor, find_breaches
 from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation

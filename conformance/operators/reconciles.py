@@ -1,8 +1,8 @@
 """Finds the reconciles of a fault-free run that still fail when a step ends, for health.py.
 
 Such an operator may send no failing request and write no status, for example if it misses an object in its cache. Only its log
-tells (harness/reconcile_errors.py). But these libraries log no success by default, and a correct operator often fails a few
-times. So a reconcile counts as recovered on either of two signs:
+tells (harness/timeline/reconcile_errors.py). But these libraries log no success by default, and a correct operator often fails a
+few times. So a reconcile counts as recovered on either of two signs:
 
 - After the last error, the operator has written its object or a child of it, or a step has changed that object.
 - The next retry was due, and has logged no error. In controller-runtime, the default delay starts at 5 ms and doubles with

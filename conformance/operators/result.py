@@ -33,7 +33,7 @@ from kubeproof.conformance.operators.groups import (
 )
 from kubeproof.conformance.operators.harness.inputs import AT_REQUESTS, NEEDING_REPAIR, ORDERS, FaultKind
 from kubeproof.conformance.operators.harness.record import SKIPPED, USER, FaultLimit
-from kubeproof.conformance.operators.harness.retries import awaits_retry
+from kubeproof.conformance.operators.harness.timing.retries import awaits_retry
 from kubeproof.conformance.operators.health import describe_unanswered_hosts
 from kubeproof.conformance.operators.leadership import choose_rollout, doubt_election, find_obstacle, is_elected
 from kubeproof.conformance.operators.learning import OperatorCampaign

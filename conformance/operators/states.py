@@ -88,7 +88,7 @@ _COMPACT = r"(?<![^\W_])(?P<day>20\d{6})[-_Tt]?\d{4}(?:\d\d)?Z?(?![^\W_])"
 _TIMES = re.compile(rf"{_DATE}|{_COMPACT}|(?<![\w.])(?P<epoch>\d{{10}})(?:\d{{3}}){{0,3}}(?:\.\d+)?(?!\w)")
 _TOKEN_VOLUME = re.compile(r"kube-api-access-\w{5}")
 _LATER_HOST = re.compile(r"(?<![\w-])operator-[2-9](?!\d)")
-"""The name of another pod of the operator than the one that the runs without faults have (harness/environment.py)."""
+"""The name of another pod of the operator than the one that the runs without faults have (harness/sandbox/environment.py)."""
 _WORD = re.compile(r"[a-z0-9]+")
 
 

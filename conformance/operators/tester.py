@@ -29,7 +29,7 @@ from kubeproof.impl.apiserver.strategy import Kind, Object
 if TYPE_CHECKING:
     from kubeproof.conformance.designs.checker.tally import Tally
     from kubeproof.conformance.operators.design import DesignOracle
-    from kubeproof.conformance.operators.harness.preparation import Prepared
+    from kubeproof.conformance.operators.harness.control_plane.preparation import Prepared
     from kubeproof.conformance.operators.harness.runner import Harness
 
 GARBAGE_THRESHOLDS = 500_000, 2, 2
@@ -95,7 +95,8 @@ class Tester:
 
     def prepare(self) -> None:
         """Load the harness and apply the setup, so that workers that are forked later need not. Raises InvalidInput."""
-        from kubeproof.conformance.operators.harness import preparation, runner  # noqa: F401
+        from kubeproof.conformance.operators.harness import runner  # noqa: F401
+        from kubeproof.conformance.operators.harness.control_plane import preparation
 
         self._prepared = preparation.prepare(self.operator)
 
@@ -132,8 +133,8 @@ class Tester:
 
     def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
         """Return the faults that could follow this test's, each with its distance in writes of the operator."""
-        from kubeproof.conformance.operators.harness.faults import list_second_faults
-        from kubeproof.conformance.operators.harness.races import list_second_races
+        from kubeproof.conformance.operators.harness.faults.faults import list_second_faults
+        from kubeproof.conformance.operators.harness.faults.races import list_second_races
 
         is_single = len(record.test.faults) == len(list_triggered_faults(record)) == 1
         if not (self._has_pairs and is_single and record.ending.reason == "completed"):

@@ -5,9 +5,9 @@ import json
 import pytest
 
 from kubeproof.conformance.manifests.incidents import patches
-from kubeproof.conformance.operators.harness.concealing import note_confidential
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import Ending, Entry, Record
+from kubeproof.conformance.operators.harness.timeline.concealing import note_confidential
 from kubeproof.conformance.operators.oracles import check_ending
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.etcd.histories.operations import Value

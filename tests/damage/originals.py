@@ -15,9 +15,9 @@ from typing import NamedTuple
 import yaml
 
 from benchmarks.explain_speed import AuditedCluster
-from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.preparation import prepare
-from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.preparation import prepare
+from kubeproof.conformance.operators.harness.control_plane.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.plan import read_plan
 from tests.commands import ROOT
 from tests.conformance.outages import files as planes

@@ -14,9 +14,14 @@ from typing import BinaryIO
 
 from kubeproof.conformance.conform.real_replay.client import SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real_replay.heartbeats import NAMESPACE as NODE_LEASES
+from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE
+from kubeproof.conformance.operators.harness.control_plane.steps import (
+    NotPossible,
+    describe_step,
+    explain_rejection,
+    list_requests,
+)
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
-from kubeproof.conformance.operators.harness.steps import NotPossible, describe_step, explain_rejection, list_requests
 from kubeproof.conformance.systems.kubernetes.objects.fields import name
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import NAMESPACES, PERSISTENT_VOLUMES, delete_by_name, get

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from kubeproof.conformance.conform.real_replay.control_plane import Process
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.run.limits import Limits
 
 BRIDGE_ADDRESS = "192.0.2.1"

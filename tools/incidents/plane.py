@@ -21,7 +21,7 @@ import urllib3
 from kubeproof.conformance.conform.real_replay.client import API_SERVER, SYSTEM_NAMESPACE, Client
 from kubeproof.conformance.conform.real_replay.control_plane import ETCD, LOOPBACK, SERVER_DEFAULTS
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import client as etcd
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate

@@ -10,8 +10,8 @@ from kubeproof.conformance.catalogue import SUBJECTS
 from kubeproof.conformance.conform import true_state
 from kubeproof.conformance.conform.cluster.comparison.failovers import BOUNDED, BOUNDED_SENTENCE
 from kubeproof.conformance.conform.cluster.trace.mistypings import TYPED, TYPED_SENTENCE
-from kubeproof.conformance.operators.harness.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
-from kubeproof.conformance.operators.harness.rules import RELEASE_CHECKER
+from kubeproof.conformance.operators.harness.control_plane.rules import REFERENCE_CHECKER as IN_OPERATOR_TESTS
+from kubeproof.conformance.operators.harness.control_plane.rules import RELEASE_CHECKER
 from kubeproof.conformance.proofs.describe import warn_of_claim
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice

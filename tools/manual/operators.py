@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import get_args
 
-from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.faults.faults import describe
 from kubeproof.conformance.operators.harness.inputs import AT_WRITES, CUTS, Fault, FaultKind, Point
 from tools.manual.markdown import code, table
 

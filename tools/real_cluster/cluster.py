@@ -27,7 +27,7 @@ from kubeproof.conformance.conform.real_replay.control_plane import (
     make_server_flags,
 )
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits

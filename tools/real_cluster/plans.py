@@ -15,10 +15,10 @@ import msgspec
 
 from kubeproof.conformance.conform.generated.grammar import Family, load_families, read_grammar
 from kubeproof.conformance.conform.generated.moves import Move, MoveChooser, make_step
-from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.steps import NotPossible, list_requests
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.operators.harness.steps import NotPossible, list_requests
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client import requests

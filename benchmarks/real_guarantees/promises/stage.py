@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 from benchmarks.real_guarantees.cluster import Cluster, Json, eventually, pod_spec, require, wait
 from benchmarks.real_guarantees.promises.link import TIMEOUT, Held, Link
 from benchmarks.real_guarantees.promises.races import Race, Step
-from kubeproof.conformance.operators.harness.activity import get_probe
+from kubeproof.conformance.operators.harness.sandbox.activity import get_probe
 
 SCHEDULER = "scheduler"
 QUIET_S = 1

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from kubeproof.conformance.operators.harness.faults import name_kinds
+from kubeproof.conformance.operators.harness.faults.faults import name_kinds
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, NO_EXIT
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem

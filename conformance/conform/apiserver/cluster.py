@@ -32,7 +32,7 @@ from kubeproof.conformance.conform.real_replay.control_plane import (
     make_server_flags,
 )
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, wait_for
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import client as store
 from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.record.kubernetes import entries

@@ -12,9 +12,9 @@ from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
-from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.steps import list_requests
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.steps import list_requests
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.serve.manifests import apply
 from kubeproof.impl.controllers import DEFAULT

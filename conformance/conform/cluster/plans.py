@@ -16,10 +16,10 @@ from kubeproof.conformance.conform.cluster.steps import make_object
 from kubeproof.conformance.conform.cluster.survey import OF_NODES, load_probes
 from kubeproof.conformance.conform.components import GENERATED, find_shipped
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
-from kubeproof.conformance.operators.harness.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster, Snapshot
+from kubeproof.conformance.operators.harness.control_plane.replacement import BINDER, NODE_LIFECYCLE, TAINT_EVICTION
+from kubeproof.conformance.operators.harness.control_plane.steps import describe_step, list_requests
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.replacement import BINDER, NODE_LIFECYCLE, TAINT_EVICTION
-from kubeproof.conformance.operators.harness.steps import describe_step, list_requests
 from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.names import require_known

@@ -24,8 +24,8 @@ from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed, Unti
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
+from kubeproof.conformance.operators.harness.control_plane.steps import describe_step
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.harness.steps import describe_step
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.record.kubernetes.retries import UNAVAILABLE
 from kubeproof.conformance.run.acceptance import make_key

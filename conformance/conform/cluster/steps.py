@@ -8,8 +8,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.api import describe_response, get_path
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
+from kubeproof.conformance.operators.harness.control_plane.steps import is_taken
 from kubeproof.conformance.operators.harness.inputs import Selection, Step
-from kubeproof.conformance.operators.harness.steps import is_taken
 from kubeproof.conformance.operators.plan.steps import NODE_STARTS
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import HEADERS, QUERY

@@ -12,10 +12,10 @@ from kubeproof.conformance.conform.configuration import adapt_configuration, fin
 from kubeproof.conformance.conform.corpus.traffic import Server
 from kubeproof.conformance.conform.real_replay.control_plane import Process
 from kubeproof.conformance.conform.versions import read_minor
-from kubeproof.conformance.operators.harness.environment import prepare_launch
+from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.harness.inputs import Operator
-from kubeproof.conformance.operators.harness.pod import Host
-from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE, TAINT_EVICTION
+from kubeproof.conformance.operators.harness.sandbox.environment import prepare_launch
+from kubeproof.conformance.operators.harness.sandbox.pod import Host
 from kubeproof.conformance.systems.kubernetes.corpus.families import CLEAN_UP_FLAG, CLEAN_UP_PERIOD_S, FLAGS
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from kubeproof.impl.controllers import legacy_tokens

@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.corpus.stage import Loss, Stage, Throttled, U
 from kubeproof.conformance.conform.corpus.traffic import Server, Traffic, list_kinds
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
-from kubeproof.conformance.operators.harness.replacement import NODE_LIFECYCLE
+from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.interruption import interrupt_on_signals

@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.conform.corpus.traffic import Traffic
 from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate

@@ -18,8 +18,8 @@ from math import inf
 from threading import Lock
 from typing import Protocol
 
-from kubeproof.conformance.operators.harness.metrics import report_usage
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.control_plane.metrics import report_usage
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.serve.credentials import Certificate
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Object
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS, get_path

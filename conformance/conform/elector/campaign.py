@@ -20,7 +20,7 @@ from kubeproof.conformance.conform.elector.points import find_points, list_fault
 from kubeproof.conformance.conform.elector.scene import Scene
 from kubeproof.conformance.conform.elector.scripts import Test
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
-from kubeproof.conformance.operators.harness.server import LEADER
+from kubeproof.conformance.operators.harness.control_plane.server import LEADER
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits

@@ -11,7 +11,7 @@ from itertools import count
 from typing import NamedTuple, Protocol
 
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
-from kubeproof.conformance.operators.harness.endpoint import Call, ConnectionReset, Stream
+from kubeproof.conformance.operators.harness.control_plane.endpoint import Call, ConnectionReset, Stream
 from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.systems.election.trace.events import READS, Fault
 from kubeproof.impl.apiserver.errors import ApiError

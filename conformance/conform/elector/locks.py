@@ -11,8 +11,8 @@ from contextlib import suppress
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.operators.harness.locks import ISO_DURATION, read_election_record, read_seconds
-from kubeproof.conformance.operators.harness.server import LEADER
+from kubeproof.conformance.operators.harness.control_plane.locks import ISO_DURATION, read_election_record, read_seconds
+from kubeproof.conformance.operators.harness.control_plane.server import LEADER
 from kubeproof.impl.client.requests import CONFIG_MAPS, ENDPOINTS, LEASES, Object, Resource
 from kubeproof.impl.client.times import micro_timestamp, seconds, timestamp
 

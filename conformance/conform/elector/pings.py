@@ -15,8 +15,8 @@ from contextlib import ExitStack, suppress
 
 from kubeproof.conformance.conform.elector.driver import START_S
 from kubeproof.conformance.conform.elector.process import Launcher
-from kubeproof.conformance.operators.harness.load import DelayMeter
-from kubeproof.conformance.operators.harness.process import ProcessTree
+from kubeproof.conformance.operators.harness.sandbox.load import DelayMeter
+from kubeproof.conformance.operators.harness.sandbox.process import ProcessTree
 from kubeproof.conformance.systems.election.trace.events import Pings
 
 SILENCE_S = 65

@@ -13,13 +13,13 @@ from secrets import token_urlsafe
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.elector.locks import LockFormat
-from kubeproof.conformance.operators.harness.activity import get_probe
-from kubeproof.conformance.operators.harness.endpoint import Call, Endpoint
-from kubeproof.conformance.operators.harness.environment import prepare_launch
+from kubeproof.conformance.operators.harness.control_plane.endpoint import Call, Endpoint
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK, Operator
-from kubeproof.conformance.operators.harness.load import DelayMeter
-from kubeproof.conformance.operators.harness.pod import Host, Pod, Runtime
-from kubeproof.conformance.operators.harness.process import Guard, ProcessTree
+from kubeproof.conformance.operators.harness.sandbox.activity import get_probe
+from kubeproof.conformance.operators.harness.sandbox.environment import prepare_launch
+from kubeproof.conformance.operators.harness.sandbox.load import DelayMeter
+from kubeproof.conformance.operators.harness.sandbox.pod import Host, Pod, Runtime
+from kubeproof.conformance.operators.harness.sandbox.process import Guard, ProcessTree
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate, write_certificate
 from kubeproof.conformance.serve.https import format_listener_url

@@ -23,8 +23,8 @@ from kubeproof.conformance.conform.elector.pings import observe_pings
 from kubeproof.conformance.conform.elector.points import list_possible_names
 from kubeproof.conformance.conform.elector.process import Launcher
 from kubeproof.conformance.conform.elector.scripts import FIRST, RELEASE, SURVEYS, TESTS
-from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK
+from kubeproof.conformance.operators.harness.timing.event_loop import EventLoop
 from kubeproof.conformance.run.acceptance import make_key, try_accept
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest

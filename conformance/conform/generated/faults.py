@@ -13,10 +13,10 @@ from random import Random
 from typing import NamedTuple
 
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
-from kubeproof.conformance.operators.harness.events import list_events
-from kubeproof.conformance.operators.harness.faults import is_scheduled, list_single_faults, list_upgrades
+from kubeproof.conformance.operators.harness.faults.events import list_events
+from kubeproof.conformance.operators.harness.faults.faults import is_scheduled, list_single_faults, list_upgrades
+from kubeproof.conformance.operators.harness.faults.races import list_races
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator
-from kubeproof.conformance.operators.harness.races import list_races
 from kubeproof.conformance.operators.harness.record import Record, RecordedWrite
 
 BY_RESOURCE = ("hold", "edit-child", "delete-child")

@@ -14,11 +14,11 @@ from typing import Any, NamedTuple, cast
 
 from kubeproof.conformance.conform.generated.drawing import draw, make_entropy
 from kubeproof.conformance.conform.generated.grammar import Family, build_strategy, merge_fields
-from kubeproof.conformance.operators.harness.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.server import strip_bookkeeping
+from kubeproof.conformance.operators.harness.control_plane.steps import NotPossible, list_by_age, list_requests
 from kubeproof.conformance.operators.harness.inputs import Selection, Step, Verb
-from kubeproof.conformance.operators.harness.points import make_stable_name
-from kubeproof.conformance.operators.harness.server import strip_bookkeeping
-from kubeproof.conformance.operators.harness.steps import NotPossible, list_by_age, list_requests
+from kubeproof.conformance.operators.harness.timing.points import make_stable_name
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,

@@ -26,7 +26,7 @@ from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.conform.result import KIND, describe_difference
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.groups import explain_group
-from kubeproof.conformance.operators.harness.faults import describe
+from kubeproof.conformance.operators.harness.faults.faults import describe
 from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import count_limits, describe_failure

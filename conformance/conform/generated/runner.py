@@ -28,10 +28,10 @@ from kubeproof.conformance.conform.reference import is_modelled, make_reference_
 from kubeproof.conformance.conform.tester import add_refinement
 from kubeproof.conformance.conform.versions import Unsupported, has_reference, require_features
 from kubeproof.conformance.operators.effects import Effect
+from kubeproof.conformance.operators.harness.control_plane.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Operator, OperatorTest, Step
-from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.record import Assessment, Ending, Key, Record, RecordedWrite, State
-from kubeproof.conformance.operators.harness.rollout import ALONE
+from kubeproof.conformance.operators.harness.replicas.rollout import ALONE
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.leadership import choose_rollout
 from kubeproof.conformance.operators.options import Options

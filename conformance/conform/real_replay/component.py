@@ -18,7 +18,7 @@ from kubeproof.conformance.conform.real_replay.control_plane import ControlPlane
 from kubeproof.conformance.conform.real_replay.gate import REJECTED, Gate, HeldWrite, get_version
 from kubeproof.conformance.conform.real_replay.heartbeats import GRACE_S
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
-from kubeproof.conformance.operators.harness.activity import get_probe
+from kubeproof.conformance.operators.harness.sandbox.activity import get_probe
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import syncs

@@ -23,7 +23,7 @@ import urllib3
 from kubeproof.conformance.conform.components import HOW_TO_GET
 from kubeproof.conformance.conform.real_replay.client import API_SERVER, Client
 from kubeproof.conformance.conform.real_replay.waiting import START_S, Inconclusive, wait_for
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.interruption import defer_signals

@@ -16,13 +16,24 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.demands import collect_images
-from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.deployment import Deployment
-from kubeproof.conformance.operators.harness.election import Election
-from kubeproof.conformance.operators.harness.endpoint import Call
-from kubeproof.conformance.operators.harness.event_loop import EventLoop
-from kubeproof.conformance.operators.harness.events import compose_object
-from kubeproof.conformance.operators.harness.faults import describe, find_stale_position, is_scheduled
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.endpoint import Call
+from kubeproof.conformance.operators.harness.control_plane.replacement import CRON_JOBS, NODE_LIFECYCLE
+from kubeproof.conformance.operators.harness.control_plane.scripts import generate_requests
+from kubeproof.conformance.operators.harness.control_plane.server import Origin
+from kubeproof.conformance.operators.harness.control_plane.steps import (
+    NotPossible,
+    describe_step,
+    explain_rejection,
+    is_taken,
+    list_requests,
+)
+from kubeproof.conformance.operators.harness.faults.events import compose_object
+from kubeproof.conformance.operators.harness.faults.faults import describe, find_stale_position, is_scheduled
+from kubeproof.conformance.operators.harness.faults.other_party import OtherParty
+from kubeproof.conformance.operators.harness.faults.overlap import Frozen, run_former_leader
+from kubeproof.conformance.operators.harness.faults.partition import Partition
+from kubeproof.conformance.operators.harness.faults.shutdown import EXIT_POLL_S, Shutdowns
 from kubeproof.conformance.operators.harness.inputs import (
     CUTS,
     DETOURS,
@@ -36,15 +47,6 @@ from kubeproof.conformance.operators.harness.inputs import (
     OperatorTest,
     Step,
 )
-from kubeproof.conformance.operators.harness.lags import LastingLag
-from kubeproof.conformance.operators.harness.launcher import Launcher, Site
-from kubeproof.conformance.operators.harness.lock_step import SLICE_S, SLICE_SHARE, LockStep
-from kubeproof.conformance.operators.harness.log import Ended, Log
-from kubeproof.conformance.operators.harness.other_party import OtherParty
-from kubeproof.conformance.operators.harness.overlap import Frozen, run_former_leader
-from kubeproof.conformance.operators.harness.partition import Partition
-from kubeproof.conformance.operators.harness.points import Points
-from kubeproof.conformance.operators.harness.process import ProcessTree
 from kubeproof.conformance.operators.harness.record import (
     SKIPPED,
     USER,
@@ -56,22 +58,20 @@ from kubeproof.conformance.operators.harness.record import (
     State,
     Status,
 )
-from kubeproof.conformance.operators.harness.replacement import CRON_JOBS, NODE_LIFECYCLE
-from kubeproof.conformance.operators.harness.replica import ALL, CAMPAIGNS, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
-from kubeproof.conformance.operators.harness.requests import Requests
-from kubeproof.conformance.operators.harness.retries import awaits_retry
-from kubeproof.conformance.operators.harness.scripts import generate_requests
-from kubeproof.conformance.operators.harness.server import Origin
-from kubeproof.conformance.operators.harness.service import NOT_APPLIED, TOO_OLD, UNAVAILABLE, Service
-from kubeproof.conformance.operators.harness.shutdown import EXIT_POLL_S, Shutdowns
-from kubeproof.conformance.operators.harness.steps import (
-    NotPossible,
-    describe_step,
-    explain_rejection,
-    is_taken,
-    list_requests,
-)
-from kubeproof.conformance.operators.harness.supervisor import Supervisor
+from kubeproof.conformance.operators.harness.replicas.deployment import Deployment
+from kubeproof.conformance.operators.harness.replicas.election import Election
+from kubeproof.conformance.operators.harness.replicas.launcher import Launcher, Site
+from kubeproof.conformance.operators.harness.replicas.replica import ALL, CAMPAIGNS, CONNECTED, LEADS, SERVES_WEBHOOKS, Replica
+from kubeproof.conformance.operators.harness.replicas.service import NOT_APPLIED, TOO_OLD, UNAVAILABLE, Service
+from kubeproof.conformance.operators.harness.replicas.supervisor import Supervisor
+from kubeproof.conformance.operators.harness.sandbox.process import ProcessTree
+from kubeproof.conformance.operators.harness.timeline.log import Ended, Log
+from kubeproof.conformance.operators.harness.timing.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.timing.lags import LastingLag
+from kubeproof.conformance.operators.harness.timing.lock_step import SLICE_S, SLICE_SHARE, LockStep
+from kubeproof.conformance.operators.harness.timing.points import Points
+from kubeproof.conformance.operators.harness.timing.requests import Requests
+from kubeproof.conformance.operators.harness.timing.retries import awaits_retry
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response
 

@@ -15,16 +15,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Self
 
-from kubeproof.conformance.operators.harness.cluster import Cluster
-from kubeproof.conformance.operators.harness.concealing import note_confidential
-from kubeproof.conformance.operators.harness.event_loop import EventLoop
+from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
+from kubeproof.conformance.operators.harness.control_plane.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Operator, OperatorTest
-from kubeproof.conformance.operators.harness.launcher import Site
 from kubeproof.conformance.operators.harness.play import ChooseStep, Execution
-from kubeproof.conformance.operators.harness.pod import Runtime
-from kubeproof.conformance.operators.harness.preparation import Prepared, prepare
-from kubeproof.conformance.operators.harness.process import Guard
 from kubeproof.conformance.operators.harness.record import Key, OnlineChecker, Record
+from kubeproof.conformance.operators.harness.replicas.launcher import Site
+from kubeproof.conformance.operators.harness.sandbox.pod import Runtime
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
+from kubeproof.conformance.operators.harness.timeline.concealing import note_confidential
+from kubeproof.conformance.operators.harness.timing.event_loop import EventLoop
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.harness.inputs import Operator, OwnContainer, Step
-from kubeproof.conformance.operators.harness.variables import LEAVES_CLUSTER, LOADS_CODE
+from kubeproof.conformance.operators.harness.sandbox.variables import LEAVES_CLUSTER, LOADS_CODE
 from kubeproof.conformance.operators.hazards import CONDITIONS, ExpectedViolation
 from kubeproof.conformance.operators.installation import define_missing, make_namespace
 from kubeproof.conformance.operators.plan.deploy import DeployReader

@@ -1,4 +1,4 @@
-"""Reads the `steps` of a plan, and writes them back. harness/steps.py takes them."""
+"""Reads the `steps` of a plan, and writes them back. harness/control_plane/steps.py takes them."""
 
 from __future__ import annotations
 

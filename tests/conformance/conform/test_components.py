@@ -8,9 +8,9 @@ import pytest
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.components import COMPONENTS, VERSION, add_flags, get_batching_s
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
-from kubeproof.conformance.operators.harness.faults import NOUNS, SENTENCES
+from kubeproof.conformance.operators.harness.control_plane.replacement import Replacement
+from kubeproof.conformance.operators.harness.faults.faults import NOUNS, SENTENCES
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator
-from kubeproof.conformance.operators.harness.replacement import Replacement
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, ExpectedViolation
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.report.together import format_plain_text

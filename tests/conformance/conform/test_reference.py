@@ -7,10 +7,10 @@ import pytest
 from kubeproof.conformance.conform.components import add_flags
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
+from kubeproof.conformance.operators.harness.control_plane.replacement import Replacement, read_options
+from kubeproof.conformance.operators.harness.control_plane.server import Server
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Operator, Point
 from kubeproof.conformance.operators.harness.record import Entry
-from kubeproof.conformance.operators.harness.replacement import Replacement, read_options
-from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.write_validation.budget import Budget
@@ -193,7 +193,7 @@ def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(sel
 
 
 def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):
-    cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
+    cluster = pytest.importorskip("kubeproof.conformance.operators.harness.control_plane.cluster")
     jumps = []
     jump = cluster.Cluster.jump
     monkeypatch.setattr(cluster.Cluster, "jump", lambda self: jumps.append(jump(self)) or jumps[-1])

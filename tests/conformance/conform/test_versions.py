@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.campaign import ComponentUnderTest, make_oper
 from kubeproof.conformance.conform.components import COMPONENTS, VERSION
 from kubeproof.conformance.conform.reference import make_reference_command
 from kubeproof.conformance.conform.result import check_component
-from kubeproof.conformance.operators.harness.faults import list_upgrades
+from kubeproof.conformance.operators.harness.faults.faults import list_upgrades
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Step
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
@@ -20,7 +20,7 @@ from kubeproof.impl.client.requests import JOBS, create, merge
 from tests.conformance.conform.reference_runs import patch, run, workload
 from tests.conformance.conform.releases import find_manager
 
-cluster = pytest.importorskip("kubeproof.conformance.operators.harness.cluster")
+cluster = pytest.importorskip("kubeproof.conformance.operators.harness.control_plane.cluster")
 
 MANAGER = COMPONENTS["controller-manager"]
 

@@ -122,13 +122,15 @@ def scripted(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., C
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     monkeypatch.setattr(campaign, "Processes", lambda _: InProcess())
     monkeypatch.setattr(campaign, "hash_program", str)
-    monkeypatch.setattr("kubeproof.conformance.operators.harness.events.list_events", lambda *_: ([], []))  # See test_events.py.
+    monkeypatch.setattr(
+        "kubeproof.conformance.operators.harness.faults.events.list_events", lambda *_: ([], [])
+    )  # See test_events.py.
 
     def install(script: Script, more_of_plan: str = "") -> Counter[str]:
         Path("plan.yaml").write_text(PLAN + more_of_plan)
         harness = Scripted(script)
         monkeypatch.setattr(runner, "Harness", lambda *_: harness)
-        monkeypatch.setattr("kubeproof.conformance.operators.harness.preparation.prepare", lambda _: None)
+        monkeypatch.setattr("kubeproof.conformance.operators.harness.control_plane.preparation.prepare", lambda _: None)
         return harness.runs
 
     return install
@@ -714,7 +716,7 @@ def test_an_ignored_step_is_not_joined_with_the_previous_one(scripted, monkeypat
     doubts = [make_effect("never_acts", [], "", 2)] if is_ignored else []
     faults = [Fault("down", 1), Fault("down", 1, span=2)]
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: doubts)
-    monkeypatch.setattr("kubeproof.conformance.operators.harness.faults.list_single_faults", lambda *_: faults)
+    monkeypatch.setattr("kubeproof.conformance.operators.harness.faults.faults.list_single_faults", lambda *_: faults)
     for doubt in doubts:
         command("operator", "plan.yaml", "--accept", identify(doubt))
     result()

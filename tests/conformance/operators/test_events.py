@@ -11,8 +11,8 @@ import pytest
 import kubeproof
 from kubeproof.conformance.operators.churn import find_churn
 from kubeproof.conformance.operators.effects import identify
-from kubeproof.conformance.operators.harness.children import find_blocked_owner, generate_edits
-from kubeproof.conformance.operators.harness.events import compose_object, list_events
+from kubeproof.conformance.operators.harness.faults.children import find_blocked_owner, generate_edits
+from kubeproof.conformance.operators.harness.faults.events import compose_object, list_events
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Point, Step
 from kubeproof.conformance.operators.harness.record import OTHER_PARTY, USER
 from tests.conformance.operators.test_oracles import History, oracles_of

@@ -9,9 +9,9 @@ import pytest
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.evidence import find_ignored_steps
 from kubeproof.conformance.operators.handlers import find_failing_handlers
-from kubeproof.conformance.operators.harness.handler_runs import read_handler_run
 from kubeproof.conformance.operators.harness.inputs import OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Ending, Key, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.timeline.handler_runs import read_handler_run
 from tests.attacks.inputs import run_once_without_faults
 from tests.commands import run
 from tests.conformance.operators.harness import widgets

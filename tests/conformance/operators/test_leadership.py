@@ -24,8 +24,8 @@ from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
-locks = pytest.importorskip("kubeproof.conformance.operators.harness.locks", exc_type=ImportError)
-partition = pytest.importorskip("kubeproof.conformance.operators.harness.partition", exc_type=ImportError)
+locks = pytest.importorskip("kubeproof.conformance.operators.harness.control_plane.locks", exc_type=ImportError)
+partition = pytest.importorskip("kubeproof.conformance.operators.harness.faults.partition", exc_type=ImportError)
 
 PROPERTY = "no_write_without_lease"
 DURATION_S = 3

@@ -7,7 +7,6 @@ import pytest
 
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
-from kubeproof.conformance.operators.harness.reconcile_errors import ErrorReader
 from kubeproof.conformance.operators.harness.record import (
     OPERATOR,
     USER,
@@ -20,7 +19,8 @@ from kubeproof.conformance.operators.harness.record import (
     RecordedWrite,
     RequestName,
 )
-from kubeproof.conformance.operators.harness.retries import awaits_retry
+from kubeproof.conformance.operators.harness.timeline.reconcile_errors import ErrorReader
+from kubeproof.conformance.operators.harness.timing.retries import awaits_retry
 from kubeproof.conformance.operators.reconciles import find_failing_reconciles, find_unstarted_controllers
 
 MISSING = 'Shelf "maps" not found'

@@ -12,7 +12,7 @@ from kubeproof.conformance.run.limits import LimitReached
 from tests.attacks.inputs import run_once_without_faults
 from tests.commands import run
 from tests.conformance.operators.harness import widgets
-from tests.conformance.operators.harness.test_pod import needs_namespaces
+from tests.conformance.operators.harness.sandbox.test_pod import needs_namespaces
 from tests.conformance.operators.test_campaign import KILL, Run, command, scripted  # noqa: F401 (a fixture)
 
 QUICK = ["operator", "plan.yaml", "--replay", "no fault", "--patience", "0.3", "--jobs", "1"]

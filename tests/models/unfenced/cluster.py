@@ -21,7 +21,7 @@ from itertools import count
 
 from kubeproof.conformance.conform.real_replay.client import JSON, MERGE_PATCH, SYSTEM_NAMESPACE
 from kubeproof.conformance.conform.real_replay.control_plane import ETCD, ETCD_FLAGS, ControlPlane
-from kubeproof.conformance.operators.harness.process import Guard
+from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name

@@ -10,7 +10,7 @@ from contextlib import ExitStack
 from urllib3 import HTTPSConnectionPool
 
 from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, REQUEST_S, ControlPlane, Process
-from kubeproof.conformance.operators.harness.activity import get_probe
+from kubeproof.conformance.operators.harness.sandbox.activity import get_probe
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.impl.client.requests import Object, Resource
 from tests.models.unfenced.link import Exchange, HeldRequest, Link

@@ -18,8 +18,8 @@ from kubeproof.conformance.conform.cluster.comparison.pending import compare_pen
 from kubeproof.conformance.conform.cluster.trace.store import isolate_object, spare_kinds
 from kubeproof.conformance.conform.cluster.trace.trace import NOWHERE, Rest
 from kubeproof.conformance.conform.explanations import EXPLAINED
+from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY, WITHOUT_ROW
 from kubeproof.conformance.operators.harness.record import Key, RuleFinding
-from kubeproof.conformance.operators.harness.rules import ESTABLISHED_BY, WITHOUT_ROW
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, controller, uid

@@ -7,7 +7,7 @@ from math import inf
 
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.conform.specifications.checking import is_action
-from kubeproof.conformance.operators.harness.faults import find_stale_position
+from kubeproof.conformance.operators.harness.faults.faults import find_stale_position
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
 from kubeproof.conformance.systems.kubernetes.objects.caches import Caches, StaleState
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, node_of

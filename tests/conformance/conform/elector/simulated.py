@@ -12,7 +12,7 @@ from functools import partial
 from kubeproof.conformance.conform.elector.campaign import Campaign, Machine, Plan
 from kubeproof.conformance.conform.elector.driver import Markers
 from kubeproof.conformance.conform.elector.result import build_result
-from kubeproof.conformance.operators.harness.endpoint import Call, ConnectionReset
+from kubeproof.conformance.operators.harness.control_plane.endpoint import Call, ConnectionReset
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election.trace.events import Timers
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of

@@ -8,7 +8,7 @@ import pytest
 from kubeproof.conformance.conform.elector.locks import LockFormat, read_spec, recognise_lock
 from kubeproof.conformance.conform.elector.rival import Rival
 from kubeproof.conformance.conform.elector.testbed import Testbed
-from kubeproof.conformance.operators.harness.server import LEADER
+from kubeproof.conformance.operators.harness.control_plane.server import LEADER
 from kubeproof.conformance.systems.election.trace.events import Timers
 from tests.timing import run_in_virtual_time
 

@@ -12,9 +12,9 @@ from unittest.mock import patch
 
 from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.conform.known_flaws.scene import identify_release
-from kubeproof.conformance.operators.harness.replacement import find_timer_flags
-from kubeproof.conformance.operators.harness.rules import Rules
-from kubeproof.conformance.operators.harness.server import derive_object_key
+from kubeproof.conformance.operators.harness.control_plane.replacement import find_timer_flags
+from kubeproof.conformance.operators.harness.control_plane.rules import Rules
+from kubeproof.conformance.operators.harness.control_plane.server import derive_object_key
 from tests.conformance.conform.known_flaws.recording import Call, Change, Recording
 
 CALLS = ("check_converged", "note_settled", "note_unacknowledged", "note_failed_creation", "take_violations")

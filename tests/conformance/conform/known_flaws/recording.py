@@ -18,10 +18,10 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.conform.known_flaws.scene import excuse_findings
 from kubeproof.conformance.conform.tester import add_refinement, list_findings
+from kubeproof.conformance.operators.harness.control_plane.replacement import Replacement
+from kubeproof.conformance.operators.harness.control_plane.rules import Rules
 from kubeproof.conformance.operators.harness.inputs import Fault, Operator, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Ending, ErrorResponse, Key, Record, RecordedWrite
-from kubeproof.conformance.operators.harness.replacement import Replacement
-from kubeproof.conformance.operators.harness.rules import Rules
 from kubeproof.conformance.systems.kubernetes.objects.sentences import describe_object_change
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, select_rules_with

@@ -40,8 +40,8 @@ def test_an_exception_that_nothing_awaits_is_raised(plant: Callable[[Any], objec
 @pytest.mark.parametrize(
     "place",
     [
-        "operators.harness.service.Service._admit_leader",
-        "operators.harness.endpoint.Endpoint.take_events",
+        "operators.harness.replicas.service.Service._admit_leader",
+        "operators.harness.control_plane.endpoint.Endpoint.take_events",
         "serve.pausing.Pausing.work",
     ],
 )
