@@ -28,7 +28,7 @@ from kubeproof.conformance.manifests.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b

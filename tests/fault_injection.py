@@ -19,7 +19,8 @@ from typing import NamedTuple
 from zlib import crc32
 
 from kubeproof.conformance.run import limits, ndjson
-from kubeproof.conformance.systems.kubernetes.inputs import kept_renderings, remote
+from kubeproof.conformance.systems.kubernetes.inputs import remote
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import kept_renderings
 from kubeproof.conformance.workers.processes import Process
 
 CUT = 'out=$(mktemp); "$@" > "$out" || exit; head {0} $(($(wc {1} < "$out") / 2)) "$out"'

@@ -16,7 +16,7 @@ from kubeproof.conformance.manifests.failover_hazards import FAULTS as OF_MANIFE
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.outages.advice.hazards import FAULTS as OF_FAILURES
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners

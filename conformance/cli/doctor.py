@@ -58,8 +58,8 @@ def doctor(as_json: bool) -> int:
 def _try_programs() -> Iterator[tuple[str, str, str]]:
     """Yield the name, purpose and state of each program that `verify` runs, and then those of network namespaces."""
     from kubeproof.conformance.run.limits import LimitReached, Limits
-    from kubeproof.conformance.systems.kubernetes.inputs.health import find_kustomize, try_program
-    from kubeproof.conformance.systems.kubernetes.inputs.remote.isolation import probe_program
+    from kubeproof.conformance.systems.kubernetes.inputs.programs.health import find_kustomize, try_program
+    from kubeproof.conformance.systems.kubernetes.inputs.programs.isolation import probe_program
 
     is_isolated = {}
     for name, purpose in TRIED.items():

@@ -30,10 +30,10 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+    from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 MANIFESTS = """\
 # What `kubeproof verify` checks. The applications of a folder are discovered at each run.
@@ -135,9 +135,9 @@ def _survey_manifests(root: Path) -> tuple[list[Application], list[str]]:
     """Return today's applications that may have pods, and the hosts of their remote inputs. None of these is contacted."""
     from kubeproof.conformance.manifests.discovery import discover
     from kubeproof.conformance.manifests.settings import Settings
-    from kubeproof.conformance.systems.kubernetes.inputs.applications import search_folder
-    from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, list_chart_folders, list_missing
     from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles
+    from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, list_chart_folders, list_missing
+    from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import search_folder
 
     if not (find_helmfiles([str(root)], Limits()) or search_folder(root, Limits())):
         return [], []
@@ -155,7 +155,7 @@ def _find_inputs(root: Path) -> dict[str, list[str]]:
     from kubeproof.conformance.cli import wrong_files
     from kubeproof.conformance.operators.plan import read_plan
     from kubeproof.conformance.outages.inputs.reading import read_spec
-    from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
+    from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import read_tree
 
     keys = {
         wrong_files.CONTROL_PLANE: "failover",

@@ -295,7 +295,7 @@ def _configures_plane(path: str, text: str, limits: Limits) -> bool:
         return False
     from kubeproof.conformance.outages.inputs.discovery import discover
     from kubeproof.conformance.outages.inputs.readers.texts import Text
-    from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+    from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 
     try:
         facts = discover([Text(path, text)], limits)

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
 
 FLAG = "--config"
 KIND = "KubeSchedulerConfiguration"

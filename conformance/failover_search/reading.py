@@ -39,10 +39,10 @@ from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.releases import GivenRelease, ReleaseChoice, check_release, choose_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, StandIn
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
-from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut, StandIn
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import KINDS

@@ -39,7 +39,7 @@ from kubeproof.conformance.systems.coordinated_election.properties import PERMAN
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import GUARANTEES, HAZARDS
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DELAYS
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import select_for
 from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD

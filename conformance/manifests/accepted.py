@@ -25,9 +25,9 @@ from kubeproof.conformance.manifests.events import generalize_event, resolve_ali
 from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import quote_value
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 

@@ -18,12 +18,12 @@ from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.fields.routes import list_backends
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import list_names
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import ADDED_LABELS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 

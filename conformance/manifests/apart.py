@@ -14,8 +14,8 @@ from kubeproof.conformance.manifests.joints import has_listed_workload, lists_ob
 from kubeproof.conformance.manifests.ledger import record
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.demands import make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment, select_for
 

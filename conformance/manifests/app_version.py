@@ -15,12 +15,12 @@ from pathlib import Path
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.run.names import join_nearest
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.custom import ROLLING
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
-from kubeproof.conformance.systems.kubernetes.inputs.references import Reference, find_made_secrets, find_references
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference, find_made_secrets, find_references
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import ROLLING
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 BUILT_IN = {

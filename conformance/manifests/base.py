@@ -41,25 +41,25 @@ from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.machine import MachineFault
 from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete, Unavailable, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout, find_checkout
-from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import ADOPTION_ADVICE
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import has_owners
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import list_offered
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import ADOPTION_ADVICE
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.placeholders import fill_placeholders, needs_values, read_values
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, Incomplete, Unavailable, Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.mending.placeholders import fill_placeholders, needs_values, read_values
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import get_doubt, run_command
-from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.confirming import BrokenMachine
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import get_doubt, run_command
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import enter_checkout, find_checkout
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import (
     Assessment,

@@ -24,13 +24,13 @@ from kubeproof.conformance.run.details.manifests import Fate
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import list_chart_folders
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout
-from kubeproof.conformance.systems.kubernetes.inputs.deployable import Entry, is_read_by_chart, propose_entry
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import list_chart_folders
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, SUFFIXES
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import enter_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.repository.deployable import Entry, is_read_by_chart, propose_entry
 
 PRECEDENCE: tuple[Fate, ...] = ("not_checked", "checked", "removed", "same", "excluded")
 WIDEN = "run `git sparse-checkout disable`, or add the folders that are deployed"

@@ -21,15 +21,15 @@ from kubeproof.conformance.manifests.problem import Change, Missing
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.merging import merge, read_last_applied, read_written
-from kubeproof.conformance.systems.kubernetes.inputs.references import Reference, find_made_secrets
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced, has_annotation, require_update
-from kubeproof.conformance.systems.kubernetes.inputs.versions import resolve_kind
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.merging import merge, read_last_applied, read_written
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference, find_made_secrets
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced, has_annotation, require_update
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK, Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import resolve_kind
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.release import Release
 

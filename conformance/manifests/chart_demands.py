@@ -18,11 +18,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
-from kubeproof.conformance.systems.kubernetes.inputs.charts import has_remote_dependencies
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
-from kubeproof.conformance.systems.kubernetes.inputs.value_uses import ValueUses
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import has_remote_dependencies
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.value_uses import ValueUses
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 MARK_OF_HELM = re.compile(rb"^# Source: |helm\.sh/|managed-by\W+Helm", re.MULTILINE)
 NAME_A_CHART = "name the folder of a chart, a helmfile or a repository that deploys charts, or remove it"

@@ -13,9 +13,9 @@ import os
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 
 def move_to_base(test: Application, former: Sequence[Application]) -> Application | None:

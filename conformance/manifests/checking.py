@@ -91,19 +91,19 @@ from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.progress import show_position
 from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Incomplete, Unavailable, Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.helm.values import add_values, find_chart
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, run_command
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
-from kubeproof.conformance.systems.kubernetes.inputs.values import add_values, find_chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import find_helm_version
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE, run_command
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_applications
 from kubeproof.conformance.systems.kubernetes.invariants.static import explain_unapplied, list_resources, select_for

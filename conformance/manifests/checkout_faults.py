@@ -10,17 +10,17 @@ from pathlib import Path
 from kubeproof.conformance.manifests.changed_files import WIDEN
 from kubeproof.conformance.manifests.discovery import name_some
 from kubeproof.conformance.run.machine import MachineFault
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import (
+from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import (
     CONTENT_SUFFIXES,
     INIT_SUBMODULES,
     list_absent_submodules,
     list_flattened_links,
     list_hidden,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.git_filters import is_encrypted, locate_lfs_object
+from kubeproof.conformance.systems.kubernetes.inputs.repository.git_filters import is_encrypted, locate_lfs_object
 
 
 def explain_unchecked(applications: Sequence[Application], root: Path, base: Path, ref: str) -> Iterator[MachineFault]:

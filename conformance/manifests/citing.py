@@ -23,10 +23,17 @@ from kubeproof.conformance.manifests.app_version import read_template
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Kustomized, Location, Origin, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field
-from kubeproof.conformance.systems.kubernetes.inputs.locating import VALUES
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import (
+    Document,
+    Key,
+    Kustomized,
+    Location,
+    Origin,
+    read_documents,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.locating import VALUES
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 
 QUOTE_LENGTH_MAX = 80

@@ -22,7 +22,7 @@ from kubeproof.conformance.run.properties import list_property_ids
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.unmet import report_unmet
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import list_object_demands, make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.presence import demand_invariant

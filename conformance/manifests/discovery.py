@@ -21,24 +21,24 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions, may_report_versions
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners, has_owners, number_namesakes
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, Incomplete
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.overrides import Overrides
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import (
     HIDDEN,
     Application,
     find_applications,
     find_deployed_values,
     find_predecessor,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.following import follow_owners, has_owners, number_namesakes
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles, follow_helmfiles
-from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
-from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
-from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions, may_report_versions
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import Checkout, find_checkout
 
 Versions = list[tuple[Application, Application | None]]
 """Applications, each with its deployed version unless it is new."""

@@ -12,8 +12,8 @@ from kubeproof.conformance.manifests.cluster.inventory import find_autoscaler_li
 from kubeproof.conformance.manifests.left_out import list_event_names
 from kubeproof.conformance.manifests.outcomes import Exploration
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import collect_host_ports
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import collect_host_ports
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.controllers.rollout import Rollout

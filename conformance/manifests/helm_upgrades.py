@@ -17,10 +17,13 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, Risk, locate, make_fact
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.files import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_applied
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import is_custom
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.helm.lookups import index_objects
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import (
     Loaded,
     Manifest,
     Readable,
@@ -28,13 +31,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import (
     list_mappings,
     read_manifests,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied
-from kubeproof.conformance.systems.kubernetes.inputs.lookups import index_objects
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart
-from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import LOOKUP, may_use
-from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.upgrades import LOOKUP, may_use
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import enter_checkout
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 UNUSUAL_SIZE = 9973

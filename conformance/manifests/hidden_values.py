@@ -15,9 +15,9 @@ from functools import cached_property
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import HIDDEN
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import HIDDEN
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 QUOTATION = re.compile(r"""(?<!\w)(["'])((?:\\.|(?!\1)[^\\])*)\1?""")
 """A long one may have lost its end."""

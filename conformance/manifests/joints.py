@@ -19,12 +19,12 @@ from kubeproof.conformance.manifests.ledger import record
 from kubeproof.conformance.manifests.reading import decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_objects
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import WITH_PODS

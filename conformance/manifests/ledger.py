@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 
 @dataclass(slots=True)

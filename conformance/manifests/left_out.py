@@ -28,14 +28,14 @@ from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import FailedDownload, Unavailable, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import FailedDownload, Unavailable, Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.confirming import BrokenMachine
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 

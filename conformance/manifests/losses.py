@@ -24,7 +24,7 @@ from kubeproof.conformance.manifests.events import Stage, generalize_event
 from kubeproof.conformance.manifests.outcomes import PENDING, Counterexample, Loss
 from kubeproof.conformance.manifests.state import DEAD, Promise, State
 from kubeproof.conformance.manifests.world.world import Scope, World
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.node_losses import is_removed_without_kubelet, is_replaced_on_dead_node
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref

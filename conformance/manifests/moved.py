@@ -9,14 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import (
+    ADOPTION_ADVICE,
+    guess_deployer,
+    has_marks_of_release,
+    is_hook,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import GLOBAL, ROUTES, SCALERS, SELECTING
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import ADOPTION_ADVICE, guess_deployer, has_marks_of_release, is_hook
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 COMPANIONS = (*SELECTING, *SCALERS, *ROUTES)

@@ -2,7 +2,7 @@
 
 A pod waits for what it needs, so most orders are harmless. But a deployer that waits for the pod never gets to its later steps:
 a `pre-install` hook cannot use the chart's ServiceAccount. And a hook that is deleted on success is gone when the next pod needs
-it. Both follow from the steps of `inputs/hooks.py` alone. Each becomes a `Missing`, at which the search stops the pod.
+it. Both follow from the steps of `inputs/applying/hooks.py` alone. Each becomes a `Missing`, at which the search stops the pod.
 
 Helm 4.2 was confirmed to behave like this on Kubernetes 1.34.3. The orders of Argo CD and Flux have not been compared with the
 real programs.
@@ -16,11 +16,9 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.app_version import AppVersion, exists_everywhere, may_have
 from kubeproof.conformance.manifests.changing import NOT_PRUNED
 from kubeproof.conformance.manifests.problem import Missing
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.environment import IS_DEFAULT
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.environment import IS_DEFAULT
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import (
     AFTER,
     BEFORE,
     MAIN,
@@ -34,8 +32,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
     is_hook,
     list_steps,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
-from kubeproof.conformance.systems.kubernetes.inputs.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.scheduler.plugins.claims import LATE
 

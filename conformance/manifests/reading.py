@@ -49,21 +49,27 @@ from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs import admission, dumps, environment
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.custom import Expansion, LeftOut, StandIn, expand
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, WEBHOOKS, Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, get_mapping, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_hook
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import add_hooks, revive_finished_jobs
-from kubeproof.conformance.systems.kubernetes.inputs.merging import read_written
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complete_node, generate_nodes
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
-from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import choose_releases, list_reported_versions
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.applying import admission, dumps, environment
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import guess_deployer, is_applied, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import add_hooks, revive_finished_jobs
+from kubeproof.conformance.systems.kubernetes.inputs.applying.merging import read_written
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes, complete_node, generate_nodes
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import Expansion, LeftOut, StandIn, expand
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import (
+    DECISIVE,
+    WEBHOOKS,
+    Decoder,
+    Found,
+    find_pod_template,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import choose_releases, list_reported_versions
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, Readable, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import account_for_objects, make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import is_modelled

@@ -11,13 +11,14 @@ from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.defects import Keys
-from kubeproof.conformance.systems.kubernetes.inputs.field_history import find_lifetime
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import versions
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import find_lifetime
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import format_field_path
+from kubeproof.conformance.systems.kubernetes.inputs.mending.defects import Keys
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE, Manifest
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.releases.fields import POD_SPECS, Match, find_fields
 from kubeproof.impl.apiserver.releases.kinds import is_served

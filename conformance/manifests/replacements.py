@@ -9,9 +9,9 @@ from kubeproof.conformance.manifests.accepted import Acceptance, advise_acceptan
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.changing import LEFT_TO_OPERATOR
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, Risk, make_fact
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 

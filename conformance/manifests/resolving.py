@@ -21,10 +21,10 @@ from kubeproof.conformance.manifests.changing import find_claims, find_prunable,
 from kubeproof.conformance.manifests.problem import Missing
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
 from kubeproof.conformance.manifests.wiring import AUTOSCALERS_ACTIVE, SCALABLE
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES, Reference, find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import SOURCES, Reference, find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 AUTOSCALER = "HorizontalPodAutoscaler"
@@ -40,7 +40,7 @@ class Resolution:
     missing: list[Missing] = field(default_factory=list)
     risks: list[Risk] = field(default_factory=list)
     assumed: list[Ref] = field(default_factory=list)
-    """The accounts, ConfigMaps and Secrets that are taken to exist. `inputs/environment.py` names the classes and claims."""
+    """The accounts, ConfigMaps and Secrets that are taken to exist. `environment.py` names the classes and claims."""
 
 
 def resolve(old: AppVersion | None, new: AppVersion, is_external: Callable[[Ref, Ref], bool]) -> Resolution:

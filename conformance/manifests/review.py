@@ -31,8 +31,8 @@ from kubeproof.conformance.manifests.problem import Change
 from kubeproof.conformance.manifests.resolving import resolve
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, START, Effect, Risk
 from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 

@@ -22,8 +22,8 @@ from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key, Location, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 READINESS = ("available", "budget_kept", "rollout_ends", "drain_ends", "pods_ready")

@@ -12,8 +12,8 @@ from typing import Annotated, Literal
 import msgspec
 
 from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import Assignments
-from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import Assignments
 
 IN_CONFIGURATION = "under `manifests` in kubeproof.toml"
 

@@ -17,10 +17,10 @@ from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.resolving import AUTOSCALER, find_naming_paths
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate
 from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of

@@ -16,7 +16,7 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.cluster.inventory import STAYING, find_autoscaler_limits, find_workload
 from kubeproof.conformance.manifests.events import applies_change, parse_event
 from kubeproof.conformance.manifests.problem import Change, Problem
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 AFTER_CHANGE = "Events without a rollout start after the change, with the pods of changed templates placed anew."

@@ -24,10 +24,10 @@ from kubeproof.conformance.manifests.outcomes import (
 )
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 NO_PROBE = "no_readiness_probe"

@@ -21,14 +21,14 @@ from pathlib import Path
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents, read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, get_mapping, list_mappings, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.placeholders import read_values
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart
-from kubeproof.conformance.systems.kubernetes.inputs.template_conditions import Context, Template, Values
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import list_chart_folders
+from kubeproof.conformance.systems.kubernetes.inputs.helm.template_conditions import Context, Template, Values
+from kubeproof.conformance.systems.kubernetes.inputs.mending.placeholders import read_values
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, get_mapping, list_mappings, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.patches.merge import merged
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.affected import SEPARABLE, SETTINGS, descri
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import Effect
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 NO_SEARCH = "no event is explored, since the change affects no workload"

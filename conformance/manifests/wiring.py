@@ -20,8 +20,8 @@ from kubeproof.conformance.manifests.traffic import build_static_counterexample
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.names import join_nearest
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import read_selector
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.controllers.services import target_port

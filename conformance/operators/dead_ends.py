@@ -11,7 +11,7 @@ from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.reconciles import HOW_TO_DEFINE, UNKNOWN_KIND
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 
 NODE_FIELD = re.compile(r"(node|\w+Node)(Name)?s?")

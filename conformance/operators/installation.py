@@ -19,11 +19,16 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import require_address
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, Chart, render_chart, render_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import Capabilities
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import (
+    GUESSED_RELEASE,
+    Chart,
+    render_chart,
+    render_kustomization,
+)
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object

@@ -20,7 +20,7 @@ from kubeproof.conformance.proofs.custom_file import DesignFile, import_declarat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 
 
 class DesignScenario(Scenario, kw_only=True):

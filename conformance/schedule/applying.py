@@ -12,11 +12,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.inputs import admission
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref, infer_replica_sets, is_finished
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref, infer_replica_sets, is_finished
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import collect_replicas, resolve_replicas
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.registry.daemon_set import TEMPLATE_GENERATION

@@ -9,7 +9,7 @@ from typing import Any
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.placement import NodeRejection
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.scheduler.plugins import inter_pod_affinity

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.schedule.installation import Installed
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.scheduler.configuration import POINTS
 from kubeproof.impl.scheduler.framework import Profile

@@ -27,8 +27,8 @@ from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
 from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

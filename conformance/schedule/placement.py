@@ -39,10 +39,10 @@ from kubeproof.conformance.schedule.blame import blame_fields, locate_field
 from kubeproof.conformance.schedule.configuration import load_configuration
 from kubeproof.conformance.schedule.demands import account_for_dumps, account_for_plugins, account_for_pod
 from kubeproof.conformance.schedule.installation import Attempt, Installed, build_snapshot, install
-from kubeproof.conformance.systems.kubernetes.inputs.admission import make_object_error
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import list_reported_versions
+from kubeproof.conformance.systems.kubernetes.inputs.applying.admission import make_object_error
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,

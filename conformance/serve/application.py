@@ -24,7 +24,7 @@ from kubeproof.conformance.serve.http import (
 from kubeproof.conformance.serve.notes import note_warning
 from kubeproof.conformance.serve.run_file import UNUSED_CREDENTIALS
 from kubeproof.conformance.serve.websocket import TEXT, WebSocket, is_websocket
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json, is_yaml
 from kubeproof.impl.apiserver import impersonation
 from kubeproof.impl.apiserver.errors import ApiError, bad_request
 from kubeproof.impl.apiserver.messages import OwnWarning, Request, Response

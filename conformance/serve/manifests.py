@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterable
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.notes import note
-from kubeproof.conformance.systems.kubernetes.inputs import files
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.parsing import files
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object

@@ -19,7 +19,7 @@ from kubeproof.conformance.outages.simulation.plane import ELECTION_TICKS
 from kubeproof.conformance.outages.skew import list_minors
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.sweep.given import Durations, GivenPlane
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX
 from kubeproof.impl.control_plane.cluster import API_SERVER, Names
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing

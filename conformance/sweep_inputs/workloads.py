@@ -8,7 +8,7 @@ from typing import Any
 from kubeproof.conformance.sweep.given import Change
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.observer import update_template
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import CREATION, EVICTION, ROLLOUT, SCALING, Activity
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

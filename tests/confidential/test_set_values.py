@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.set_values import SetValues
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Suggestion
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
 from tests.commands import run
 from tests.confidential.markers import PIN, PREFIX, encode, find_markers
 from tests.confidential.test_outputs import list_formats

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from kubeproof.conformance.systems.kubernetes.inputs.field_history import FILE
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import FILE
 from tools.api_types.generate import INVALID_INPUT, VERSIONS, Declaration, declarations
 from tools.api_types.structs import SourceError, read_members
 

@@ -10,7 +10,7 @@ from functools import cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.corpus.families import KINDS
-from kubeproof.conformance.systems.kubernetes.inputs.field_history import find_lifetime
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import find_lifetime
 from kubeproof.impl.apiserver.schema import Type, type_of
 from tools.corpus.material import ALPHABETS, RELEASE
 

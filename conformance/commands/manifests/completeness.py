@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.configuration import expand_patterns, read_p
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications
 
 
 def has_all_manifests(options: ManifestsOptions, folder: Path, limits: Limits) -> bool:

@@ -9,7 +9,7 @@ from pathlib import Path
 from kubeproof.conformance.commands.configured_folder import find_in_folder
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 
 def list_inner_configurations(paths: Iterable[str], applications: Iterable[Application], applied: Path) -> Iterator[Demand]:

@@ -17,10 +17,10 @@ from kubeproof.conformance.report.fields import get_evidence
 from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Tree, read_tree
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, SUFFIXES
-from kubeproof.conformance.systems.kubernetes.inputs.locating import SourceIndex, locate_in_chart
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, KUSTOMIZATIONS, SUFFIXES
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.locating import SourceIndex, locate_in_chart
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Tree, read_tree
 
 
 def locate_result(result: Result, place: Place | None = None) -> Location:

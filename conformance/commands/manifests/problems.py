@@ -27,7 +27,7 @@ from kubeproof.conformance.run.details.manifests import (
 from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 HEADLINE_LENGTH_MAX = 87
 """With the verdict and the brackets, the sentence and its ids then fill 100 columns."""

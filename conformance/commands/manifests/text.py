@@ -19,7 +19,7 @@ from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.properties import list_checked, list_unchecked
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 CLAIMS_MAX = 3
 ENFORCEMENTS = {

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.manifests.events import name_event
 from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 CLAIMS = {
     "available": "Services keep a ready pod",

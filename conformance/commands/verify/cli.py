@@ -168,7 +168,7 @@ def _diagnose_repository(presenters: Sequence[AnyPresenter]) -> Diagnosis:
 def _write_diff(file: BinaryIO, presenters: Sequence[AnyPresenter]) -> None:
     from kubeproof.conformance.commands.manifests.causes import list_repairs
     from kubeproof.conformance.manifests.repairs.diffs import format_diff
-    from kubeproof.conformance.systems.kubernetes.inputs.checkouts import find_checkout
+    from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import find_checkout
 
     edits = [edit for repair in list_repairs(presenter.result for presenter in presenters) for edit in repair.edits]
     file.write(format_diff(edits, find_checkout(Path()).root).encode(errors="surrogateescape"))

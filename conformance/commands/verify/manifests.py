@@ -51,7 +51,7 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution, 
 
     `run_others` is called before any search gets more than its default budget, since that may take all remaining time.
     """
-    from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine
+    from kubeproof.conformance.systems.kubernetes.inputs.rendering.confirming import BrokenMachine
 
     try:
         with collect_faults() as faults, reject_long_names():
@@ -182,8 +182,8 @@ def _find_keys(entry: str | ManifestsOptions) -> Keys:
 def _open_base(ref: str, project: Project, release: str | None, resources: ExitStack) -> tuple[Base, list[ManifestsOptions]]:
     """Return the base and its entries. Without a usable configuration it gets today's, but never today's hosts."""
     from kubeproof.conformance.manifests.base import Base
-    from kubeproof.conformance.systems.kubernetes.inputs.checkouts import copy_base
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
+    from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import copy_base
 
     copy, gaps, changed = resources.enter_context(copy_base(ref))
     former = [*list_manifests(project, copy, release)]

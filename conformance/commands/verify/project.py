@@ -30,7 +30,7 @@ from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.releases import GivenRelease, check_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
 
 Host = Annotated[
     str, msgspec.Meta(pattern=r"^((\*\.)?\w[\w.-]*|\[[0-9a-f:]+\])(:\d{1,5})?$", description="HOST, HOST:PORT or *.DOMAIN")

@@ -33,7 +33,7 @@ from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix
 from kubeproof.conformance.systems.kubernetes.objects.fields import at

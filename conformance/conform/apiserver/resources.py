@@ -17,7 +17,7 @@ from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.client.requests import Object

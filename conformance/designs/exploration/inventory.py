@@ -16,7 +16,7 @@ from kubeproof.conformance.designs.exploration.samples import ABSENT, ONLY, VALU
 from kubeproof.conformance.designs.exploration.values import FieldValues, Slot, Value, find_comparisons
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WORKLOADS
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.models.typed_store import Kind
 from kubeproof.models.typed_store.concrete import Stored

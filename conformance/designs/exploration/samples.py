@@ -18,10 +18,16 @@ from kubeproof.conformance.designs.exploration.edits import format_path, put
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, InvalidField, Manifest, quote_value, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.versions import resolve_kind
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import resolve_kind
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import (
+    BY_RESOURCE,
+    InvalidField,
+    Manifest,
+    quote_value,
+    read_manifests,
+)
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.impl.apiserver.patches.merge import merged
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -21,7 +21,7 @@ from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import DELETE, RETAIN
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref
 from kubeproof.conformance.systems.kubernetes.workload_reduction.deadlines import choose_deadline

@@ -21,10 +21,10 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.state import Memo
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_awaited, list_steps
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import UID_LABELS
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_awaited, list_steps
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import UID_LABELS
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of

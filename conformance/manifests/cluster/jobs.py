@@ -14,10 +14,10 @@ from datetime import UTC
 
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.state import NOW
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import guess_deployer, is_applied, is_deleted, is_hook
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import derive_job_pod_labels, read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import guess_deployer, is_applied, is_deleted, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import derive_job_pod_labels, read_selector
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver import schedules
 

@@ -19,8 +19,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.files import quote_value
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import quote_value
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.node.stand_in import is_setting
 

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import NOTHING, selector_of
 from kubeproof.impl.apiserver.selectors import Selector

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.cluster.api import RESOURCES, Api, strip_server_fields
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING, Workload
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.webhook_calls import Webhooks as Calls

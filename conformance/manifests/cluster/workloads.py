@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.events import EARLIER, FAULTS, INSTALLED, Stage, Version
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import Step
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import Step
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 ROLLING = ("Deployment", "StatefulSet", "DaemonSet")

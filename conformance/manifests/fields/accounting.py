@@ -11,11 +11,11 @@ from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.fields.rows import Assumed, Irrelevant, Row, Unmodelled, Use
 from kubeproof.conformance.manifests.fields.table import ANNOTATIONS, DEPLOYER_DOMAINS, FIELDS, KINDS, STATUS
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Origin
-from kubeproof.conformance.systems.kubernetes.inputs.dumps import find_controller_ref
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path, identify_field, list_types
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import format_field_path, identify_field, list_types
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key, Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.schema import Type, type_of

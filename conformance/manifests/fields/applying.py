@@ -8,12 +8,8 @@ from typing import Any
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.changing import find_strategy_conflicts
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, Effect, Risk, locate, make_fact
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK_DELETION
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import SYNC_OPTIONS
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import (
     ADOPTION_ADVICE,
     has_marks_of_release,
     is_deleted_first,
@@ -21,7 +17,11 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
     is_left_in_cluster,
     list_steps,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.updates import FORCED, has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import FORCED, has_annotation
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK_DELETION
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import SYNC_OPTIONS
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.managed_fields.comparison import element_key
 from kubeproof.impl.apiserver.managed_fields.shapes import LEAF, Shape

@@ -10,9 +10,7 @@ from collections.abc import Iterator
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.fields.routes import list_backends
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
-from kubeproof.conformance.systems.kubernetes.inputs.selectors import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import (
     Target,
     covers_host,
     may_select,
@@ -20,7 +18,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.selectors import (
     read_label_selector,
     read_reference,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import ADDED_LABELS
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 

@@ -13,12 +13,12 @@ from kubeproof.conformance.manifests.risks import (
     locate,
     make_fact,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
-from kubeproof.conformance.systems.kubernetes.inputs.selectors import Target, read_reference
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference
+from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import Target, read_reference
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 KINDS_BY_FIELD: dict[tuple[str, ...], str] = {

@@ -10,7 +10,7 @@ from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.cluster import needs
 from kubeproof.conformance.manifests.cluster.workloads import NEVER_READY
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.impl.controllers.autoscaler_metrics import USAGE
 from kubeproof.impl.node.stand_in import KEYS, PREFIX, is_setting
 

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.risks import Risk, locate, make_withdrawal
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.authorization.rules import uncovered
 from kubeproof.impl.apiserver.label_selectors import selector_of

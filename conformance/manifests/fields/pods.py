@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.fields.rows import (
     violates,
 )
 from kubeproof.conformance.manifests.risks import CONTAINERS_CREATED, NAMES_RESOLVE, READINESS, Effect
-from kubeproof.conformance.systems.kubernetes.inputs.references import SOURCES
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import SOURCES
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.quantities import parse
 

@@ -11,7 +11,7 @@ from itertools import product
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.risks import Risk, locate, make_withdrawal
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 

@@ -11,14 +11,15 @@ from collections.abc import Iterator
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.fields.secrets import explain_rejected_secret
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, START, Effect, Risk, locate, make_fact
-from kubeproof.conformance.systems.kubernetes.inputs import admission, versions
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found
-from kubeproof.conformance.systems.kubernetes.inputs.defects import Defect, diagnose
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest, get_mapping, state_problem
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_applied, is_hook
+from kubeproof.conformance.systems.kubernetes.inputs.decoding import versions
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.mending.defects import Defect, diagnose
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE, Manifest, get_mapping, state_problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path, identify_field, walk
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
-from kubeproof.conformance.systems.kubernetes.inputs.selectors import may_select, read_label_selector
+from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import may_select, read_label_selector
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import format_field_path, identify_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.selectors import Selector

@@ -1,13 +1,11 @@
-"""The conditions under which a deployer may not apply an object as `inputs/hooks.py` and the search expect."""
+"""The conditions under which a deployer may not apply an object as `inputs/applying/hooks.py` and the search expect."""
 
 from __future__ import annotations
 
 from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.fields.rows import Use, unmodelled
 from kubeproof.conformance.manifests.risks import Effect
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK, Found
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import (
     ARGO_HOOK,
     ARGO_PHASES,
     HELM_PHASES,
@@ -18,8 +16,10 @@ from kubeproof.conformance.systems.kubernetes.inputs.hooks import (
     list_steps,
     read_words,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK, Found
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 
 UPGRADE = ("rollout",)
 OTHER_PHASES = {

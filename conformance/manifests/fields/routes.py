@@ -13,18 +13,18 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
 from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, Found
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
-from kubeproof.conformance.systems.kubernetes.inputs.selectors import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import (
     Target,
     read_host,
     read_label_selector,
     read_reference,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS, Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 ROUTING = re.compile(

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.risks import START, Effect
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 

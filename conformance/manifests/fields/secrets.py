@@ -8,9 +8,9 @@ from __future__ import annotations
 from base64 import b64decode
 
 from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.systems.kubernetes.inputs.defects import Defect
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
+from kubeproof.conformance.systems.kubernetes.inputs.mending.defects import Defect
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.registry.data import KEY
 from kubeproof.impl.apiserver.registry.secret import KEYS

@@ -6,8 +6,8 @@ from kubeproof.conformance.manifests.cluster.drivers import ALIBABA, AZURE, GOOG
 from kubeproof.conformance.manifests.fields.rows import Use, unmodelled, violates
 from kubeproof.conformance.manifests.ordering import awaits_unused, find_binding_mode
 from kubeproof.conformance.manifests.risks import CONTAINERS_CREATED, Effect
-from kubeproof.conformance.systems.kubernetes.inputs.environment import IS_DEFAULT
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.applying.environment import IS_DEFAULT
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER

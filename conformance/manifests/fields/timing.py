@@ -17,9 +17,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.traffic import find_serving
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping, list_texts
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.node.scripts import outcome, sum_sleeps

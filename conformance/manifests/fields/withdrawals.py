@@ -14,11 +14,11 @@ from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.fields import permissions, policies
 from kubeproof.conformance.manifests.fields.timing import Allowance, TimeLimit, list_time_limits
 from kubeproof.conformance.manifests.risks import Risk, locate, make_withdrawal
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found, find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
-from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import collect_replicas, find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import collect_replicas, find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.quantities import parse
 

@@ -19,8 +19,8 @@ from kubeproof.conformance.manifests.accepted import WITHDRAWN
 from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.problem import Change
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.replicas import find_autoscalers
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import find_autoscalers
 
 ONCE = "Removing it sets 1 replica once. To prevent that,"
 REMOVALS = {

@@ -33,7 +33,7 @@ from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.details.manifests import Exemption
 from kubeproof.conformance.run.findings import Finding, accept
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ACCEPTED = "accepted"

@@ -29,10 +29,10 @@ from kubeproof.conformance.run.details.manifests import ManifestsDetails, Manife
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import BUILT_IN
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import BUILT_IN
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 ROUTINE = frozenset(

@@ -22,7 +22,7 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.resolving import find_naming_paths
 from kubeproof.conformance.manifests.wiring import AUTOSCALERS_ACTIVE, PORTS_SERVED
 from kubeproof.conformance.run.details.manifests import Suspect
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.apiserver import quantities

@@ -8,7 +8,7 @@ from typing import NamedTuple
 from kubeproof.conformance.manifests.causes import Cause, Reason
 from kubeproof.conformance.manifests.outcomes import Counterexample
 from kubeproof.conformance.manifests.reading import Inputs
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 VOLUME_RULES = frozenset(("VolumeBinding", "VolumeRestrictions", "VolumeZone"))

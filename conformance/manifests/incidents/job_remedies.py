@@ -12,8 +12,8 @@ from kubeproof.conformance.manifests.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.incidents.narratives import format_ref
 from kubeproof.conformance.manifests.incidents.remedies import Remedy
 from kubeproof.conformance.manifests.outcomes import Counterexample
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import NAME_LABELS, derive_job_pod_labels, find_selecting
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import NAME_LABELS, derive_job_pod_labels, find_selecting
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.patches.merge import merged

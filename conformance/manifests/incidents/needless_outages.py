@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.fields.rows import list_ports
 from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import Effect, Risk, locate
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.controllers.limits import pods_of_limit
 

@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.outcomes import Counterexample, Identity, O
 from kubeproof.conformance.manifests.problem import Change, Problem
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 STUCK = ("rollout_ends", "drain_ends")

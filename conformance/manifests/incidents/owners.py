@@ -1,9 +1,9 @@
 """Rewrites a result of `kubeproof manifests` in terms of the user's custom resources.
 
 The search replaces a known custom resource by *stand-ins*: the built-in objects that its operator would create
-(`inputs/custom.py`). The user cannot edit those, and may not know their names. So `name_owners` substitutes the custom object's
-name in all messages, and translates each suggested patch of a stand-in into a patch of the custom object. A suggestion is
-dropped if no field expresses it, or if that field would change more than was explored.
+(`inputs/custom_kinds/custom.py`). The user cannot edit those, and may not know their names. So `name_owners` substitutes the
+custom object's name in all messages, and translates each suggested patch of a stand-in into a patch of the custom object. A
+suggestion is dropped if no field expresses it, or if that field would change more than was explored.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ from kubeproof.conformance.run.details.manifests import ManifestsDetails, Manife
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.gaps import Doubt
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
-from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import AUTOSCALER, ROLLING, StandIn
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name

@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 NAME = "<release>"

@@ -19,7 +19,7 @@ from kubeproof.conformance.manifests.incidents.selectors import find_selected, n
 from kubeproof.conformance.manifests.outcomes import Counterexample
 from kubeproof.conformance.manifests.properties import PROPERTIES
 from kubeproof.conformance.manifests.sizes import count_spare
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver import quantities

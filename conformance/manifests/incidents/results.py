@@ -72,8 +72,8 @@ from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.environment import HAS_DEFAULT_CLASS
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
+from kubeproof.conformance.systems.kubernetes.inputs.applying.environment import HAS_DEFAULT_CLASS
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import Assessment
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal

@@ -52,9 +52,9 @@ from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 SUGGESTIONS_MAX = 2

@@ -19,8 +19,8 @@ from kubeproof.conformance.manifests.traffic import (
     find_pod_hazards,
     find_serving,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.jobs import find_selecting
+from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import find_selecting
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.patches.merge import merged
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.manifests.incidents.placeholders import Guesses
 from kubeproof.conformance.manifests.incidents.remedies import BUDGET
 from kubeproof.conformance.manifests.incidents.selectors import find_selected
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.values import Key, read_keys
+from kubeproof.conformance.systems.kubernetes.inputs.helm.values import Key, read_keys
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 

@@ -16,14 +16,14 @@ from kubeproof.conformance.manifests.left_out import refer_to_application
 from kubeproof.conformance.manifests.old_errors.proposal import Proposal, list_causes
 from kubeproof.conformance.manifests.risks import RENDERED
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.chart_copies import ACTION
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild
-from kubeproof.conformance.systems.kubernetes.inputs.salvage import salvage_file
+from kubeproof.conformance.systems.kubernetes.inputs.helm.chart_copies import ACTION
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.salvage import salvage_file
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import FailedBuild
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 FILES_MAX = 10

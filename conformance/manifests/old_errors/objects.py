@@ -11,19 +11,19 @@ from kubeproof.conformance.manifests.old_errors.proposal import Proposal
 from kubeproof.conformance.manifests.releases import VALIDATED
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED
 from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.systems.kubernetes.inputs import admission
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut, expand
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE, HOOK, WEBHOOKS, Decoder, Found
-from kubeproof.conformance.systems.kubernetes.inputs.defects import Diagnosis, Keys, diagnose
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path, get_field
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut, expand
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE, HOOK, WEBHOOKS, Decoder, Found
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import format_field_path, get_field
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import choose_releases
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import is_custom, resolve_kind
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
-from kubeproof.conformance.systems.kubernetes.inputs.marks import MARK, fill_marks, is_filled_in, list_marks
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.reported_versions import choose_releases
-from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom, resolve_kind
+from kubeproof.conformance.systems.kubernetes.inputs.mending.defects import Diagnosis, Keys, diagnose
+from kubeproof.conformance.systems.kubernetes.inputs.mending.marks import MARK, fill_marks, is_filled_in, list_marks
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE, Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 DECISIVE_KINDS = {BY_RESOURCE[resource].name for resource in DECISIVE} | WEBHOOKS.keys()

@@ -12,12 +12,12 @@ from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import record_fault
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.custom import LeftOut
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.fields import identify_field
-from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField, state_problem
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild, get_doubt, read_complaint
+from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import identify_field
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import InvalidField, state_problem
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import FailedBuild, get_doubt, read_complaint
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 

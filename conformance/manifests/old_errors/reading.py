@@ -16,13 +16,13 @@ from kubeproof.conformance.manifests.reading import Inputs
 from kubeproof.conformance.manifests.risks import OBJECTS_ACCEPTED, RENDERED
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unavailable, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import InvalidField
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import Unresolved
-from kubeproof.conformance.systems.kubernetes.inputs.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Incomplete, Unavailable, Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import InvalidField
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 
 Reader = Callable[[Settings, Application, Application | None], Inputs]

@@ -11,7 +11,7 @@ import yaml
 
 from kubeproof.conformance.manifests.repairs.edits import split_lines
 from kubeproof.conformance.manifests.repairs.yaml_files import ACTION
-from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 _FIELD = re.compile(r"""["']?([\w./-]+)["']?:(?:\s+|$)(.*)""")

@@ -26,12 +26,12 @@ from kubeproof.conformance.manifests.repairs.edits import Edits, read_editable
 from kubeproof.conformance.manifests.repairs.yaml_files import NotEditable, Splice, YamlFile, get_child, get_text
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Place, Suggestion, collect_suggestions
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.fields import get_field
-from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.locating import VALUES
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.locating import VALUES
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 CANDIDATES_MAX = 3

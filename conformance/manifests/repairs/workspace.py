@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.base import Base
 from kubeproof.conformance.manifests.repairs.edits import Edits, apply_edits, group_by_file, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
 from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import enter_checkout, find_checkout
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import enter_checkout, find_checkout
 
 Check = Callable[[Base], Iterable[Result]]
 """Compares the working directory with a base."""

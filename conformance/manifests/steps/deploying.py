@@ -1,6 +1,6 @@
 """The moves of a deployer, which runs hooks and sync waves in their order, and those of CronJobs.
 
-`inputs/hooks.py` says at which steps each workload is applied. Here they become ranked entries of a state's agenda:
+`inputs/applying/hooks.py` says at which steps each workload is applied. Here they become ranked entries of a state's agenda:
 
     apply      a workload gets its new version (see `disrupting`)
     create     a workload is installed, or a hook runs
@@ -36,7 +36,7 @@ from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
 from kubeproof.conformance.manifests.world.templates import get_template_digest
 from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import Step
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import Step
 
 DEPLOYER = "deployer"
 SCHEDULE = "schedule"

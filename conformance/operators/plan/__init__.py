@@ -29,7 +29,7 @@ from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown
 from kubeproof.conformance.run.releases import check_release, choose_release
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, sort_for_apply
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -14,9 +14,9 @@ from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.serve.manifests import Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE, Chart
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import Capabilities
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE, Chart
 from kubeproof.impl.apiserver.strategy import Object
 
 DEPLOY_KEYS = ("from", "values", "set", "release", "namespace", "container", "args", "files")

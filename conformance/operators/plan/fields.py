@@ -12,7 +12,7 @@ from kubeproof.conformance.operators.installation import default_namespace
 from kubeproof.conformance.run.names import explain_unknown_key
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import Manifest, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Origin
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.impl.apiserver.strategy import Object
 

@@ -8,9 +8,9 @@ from contextlib import suppress
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.assignments import read_assignments
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
-from kubeproof.conformance.systems.kubernetes.inputs.value_uses import ValueUses
+from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.value_uses import ValueUses
 from kubeproof.impl.apiserver.strategy import Object
 
 

@@ -40,7 +40,7 @@ from kubeproof.conformance.operators.scaffold.repository import Installation, Re
 from kubeproof.conformance.operators.scaffold.samples import Samples, list_missing_namespaces
 from kubeproof.conformance.operators.scaffold.steps import sketch_steps, write_steps
 from kubeproof.conformance.serve.manifests import Manifest
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 
 PLAN = "plan.yaml"

@@ -25,9 +25,9 @@ from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import apply, require_address, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, KUSTOMIZATIONS, Manifest, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import GUESSED_RELEASE
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, KUSTOMIZATIONS, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import GUESSED_RELEASE
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.strategy import Object
 

@@ -40,7 +40,7 @@ from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_fencing_margin, compute_longest_work
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -41,11 +41,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import SeveralFiles, read_text
 from kubeproof.conformance.run.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, SUFFIXES, Manifest, unpack_objects
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.versions import is_custom
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import is_custom
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE, SUFFIXES, Manifest, unpack_objects
 
 OBJECT = re.compile(r'^(?:- )?(?:apiVersion|kind|machine|cluster):|"apiVersion"', re.MULTILINE)
 """A file with this is YAML, although it may hold a haproxy.cfg."""

@@ -32,7 +32,7 @@ from kubeproof.conformance.outages.inputs.roles import (
 from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 
 RENDERED = ("Chart.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization")
 """The manifests in and below a folder with such a file are not what a cluster gets."""

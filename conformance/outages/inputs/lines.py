@@ -19,7 +19,7 @@ from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, Process, Source
 from kubeproof.conformance.run.configuration import Keys
 from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 LINE_LENGTH_MAX = 200

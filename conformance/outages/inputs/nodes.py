@@ -18,8 +18,8 @@ from kubeproof.conformance.outages.inputs.records import BUNDLED, ENDPOINT, KUBE
 from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import parse_size
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import parse_size
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import CONTROL_PLANE_ROLES
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

@@ -7,7 +7,7 @@ from kubeproof.conformance.run.invisible import find_undecodable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Printed, read_documents
 
 
 def open_text(path: str, limits: Limits) -> Text:

@@ -64,10 +64,10 @@ from kubeproof.conformance.run.names import is_misspelling
 from kubeproof.conformance.run.ndjson import is_missing
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release, parse_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location, Origin, Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import Loaded, Manifest, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location, Origin, Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Loaded, Manifest, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications
 from kubeproof.conformance.systems.kubernetes.invariants import ALWAYS, EVENTUALLY, READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.schema.strict import find_repeated_keys

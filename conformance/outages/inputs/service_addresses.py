@@ -16,7 +16,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import Facts, ServiceAdd
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, unpack_objects
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, unpack_objects
 
 CLASSES = ("", "kube-vip.io/kube-vip-class")
 REQUEST = re.compile(r"""^[ \t]*["']?(?:loadBalancerIP|kube-vip\.io/loadbalancerIPs)["']?: *["']?([\w.:, ]+)""")

@@ -23,8 +23,8 @@ from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.readers.facts import POD_WEBHOOKS, Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.outages.inputs.spec import PODS_REPLACED
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 
 NAMESPACE_LABEL = "kubernetes.io/metadata.name"
 LEASE_NAMESPACES = ("kube-system", "kube-node-lease")

@@ -17,7 +17,7 @@ from msgspec import Struct
 
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import convert_to_json
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import convert_to_json
 
 BYTES_MAX = 4 << 20
 PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")

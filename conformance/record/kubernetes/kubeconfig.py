@@ -31,7 +31,7 @@ from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
 from kubeproof.conformance.record.kubernetes.tls import create_context
 from kubeproof.conformance.run.names import explain_unknown_value
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml
 
 OPTION = "--kubeconfig"
 IN_CLUSTER = "in-cluster"

@@ -19,8 +19,8 @@ from tests.conformance.manifests.test_changing import plain, service, web
 from tests.conformance.manifests.test_fields import GATED, change, grant, ingress, mount, route
 from tests.conformance.manifests.test_gateways import attach
 from tests.conformance.run.test_details import validate
-from tests.conformance.systems.kubernetes.inputs.test_deployers import make_job
-from tests.conformance.systems.kubernetes.inputs.test_gitops import (
+from tests.conformance.systems.kubernetes.inputs.applying.test_deployers import make_job
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     make_application,
     make_kustomization,
     make_remote_release,

@@ -13,16 +13,21 @@ import pytest
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.end_marks import add_end_mark, remove_end_mark
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import FailedBuild, render_kustomization
-from kubeproof.conformance.systems.kubernetes.inputs.running import run_offline
+from kubeproof.conformance.systems.kubernetes.inputs.helm.end_marks import add_end_mark, remove_end_mark
+from kubeproof.conformance.systems.kubernetes.inputs.programs.running import run_offline
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import FailedBuild, render_kustomization
 from tests.conformance.cli.test_checkouts import SUBMODULE, verify
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, git  # noqa: F401 (`folder` is a fixture)
 from tests.conformance.cli.test_repositories import CHART, OVERLAYS, SINGLE, needs_helm, needs_kustomize, write
 from tests.conformance.manifests.test_reading import BOTH, BUDGET
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
+    make,
+    make_application,
+    make_kustomization,
+    make_release,
+)
 from tests.conformance.systems.kubernetes.inputs.remote.servers import make_chart, pack
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make, make_application, make_kustomization, make_release
 
 pytestmark = [pytest.mark.long, needs_helm, needs_kustomize]
 ON_REAL_INPUT = 'case "$*" in version* | *trivial*) exec REAL "$@" ;; esac; '

@@ -17,14 +17,15 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.run import kept
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs import applications, rendering
-from kubeproof.conformance.systems.kubernetes.inputs.kept_renderings import render_once
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.kept_renderings import render_once
+from kubeproof.conformance.systems.kubernetes.inputs.repository import applications
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, verify  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import SINGLE, needs_helm, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_reading import BOTH
-from tests.conformance.systems.kubernetes.inputs.test_gitops import (
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     make,
     make_application,
     make_kustomization,

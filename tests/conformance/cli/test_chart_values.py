@@ -11,8 +11,8 @@ import yaml
 from kubeproof.conformance.manifests.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from tests.commands import run
 from tests.conformance.cli.test_repositories import needs_helm
 from tests.timing import TIMEOUT_S

@@ -12,7 +12,7 @@ import kubeproof
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import folder, git  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application
 from tests.demands.workloads import BLOCKED, SERVICE, WEB, dump, make_web
 
 ENTRY = 'manifests = [{files = "deploy", events = "install"}]\n'

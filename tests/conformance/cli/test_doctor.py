@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.doctor import doctor
-from kubeproof.conformance.systems.kubernetes.inputs.remote import isolation
+from kubeproof.conformance.systems.kubernetes.inputs.programs import isolation
 
 
 @pytest.mark.parametrize(("unshare", "namespaces"), [("exit 1", "missing"), ('shift 2; exec "$@"', "works")])

@@ -11,7 +11,7 @@ import yaml
 from kubeproof.conformance.conform.real_replay.control_plane import start_control_plane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import find_helm_version
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import needs_helm, write

@@ -19,7 +19,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application
 from tests.sampling import sample
 
 FIRST = tomllib.loads(read_block("docs/invariants.md", "[invariants.pinned]"))["invariants"]

@@ -24,8 +24,8 @@ from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseD
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput, Result
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.inputs.application_names import name_application
-from kubeproof.conformance.systems.kubernetes.inputs.running import run_program
+from kubeproof.conformance.systems.kubernetes.inputs.programs.running import run_program
+from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git

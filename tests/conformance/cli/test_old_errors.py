@@ -12,7 +12,7 @@ from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import SETTINGS, claim
 from tests.conformance.manifests.test_changing import plain, service, web
-from tests.conformance.systems.kubernetes.inputs.test_gitops import (
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     LIST,
     make_application,
     make_kustomization,

@@ -17,7 +17,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
-from kubeproof.conformance.systems.kubernetes.inputs.field_history import find_lifetime
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import find_lifetime
 from kubeproof.impl.release import GATED_FIELDS, SUPPORTED, Release
 
 DATABASE = """

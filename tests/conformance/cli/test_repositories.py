@@ -15,9 +15,9 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import find_applications
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart, render_kustomization
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications
 from tests import commands
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.manifests.test_reading import BOTH, BUDGET, WEB

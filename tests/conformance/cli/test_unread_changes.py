@@ -10,7 +10,7 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder  
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_reading import WEB
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make
 
 RULE = """
 [invariants.enough]

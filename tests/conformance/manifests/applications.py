@@ -9,7 +9,7 @@ from kubeproof.conformance.manifests.incidents.results import check_manifests
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_changing import plain, web
 

@@ -28,7 +28,7 @@ from kubeproof.conformance.manifests.tasks import Examiner
 from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests import test_bounds

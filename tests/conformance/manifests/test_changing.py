@@ -14,7 +14,7 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.merging import LAST_APPLIED
+from kubeproof.conformance.systems.kubernetes.inputs.applying.merging import LAST_APPLIED
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.incidents.shops import results, saved
 from tests.conformance.manifests.test_reductions import NONE, findings

@@ -9,11 +9,11 @@ from kubeproof.conformance.manifests.chart_demands import report_unused
 from kubeproof.conformance.manifests.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from tests.conformance.cli.test_chart_values import CHART, write_chart
 from tests.conformance.cli.test_repositories import needs_helm
-from tests.conformance.systems.kubernetes.inputs.test_capabilities import DEPLOYERS
+from tests.conformance.systems.kubernetes.inputs.rendering.test_capabilities import DEPLOYERS
 
 pytestmark = [needs_helm, pytest.mark.long]
 

@@ -12,7 +12,7 @@ import yaml
 import kubeproof
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import explain_ownership
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import explain_ownership
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_reading import APART, BUDGET, WEB

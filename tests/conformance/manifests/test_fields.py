@@ -22,8 +22,8 @@ from kubeproof.conformance.manifests.fields.accounting import (
 from kubeproof.conformance.manifests.fields.rows import Unmodelled
 from kubeproof.conformance.manifests.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import list_unset
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from kubeproof.impl.apiserver.schema import type_named
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import (

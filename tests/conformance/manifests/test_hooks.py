@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.world.traits import ALL
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests import mechanisms
 from tests.conformance.manifests.applications import (

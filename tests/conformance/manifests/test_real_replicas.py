@@ -12,7 +12,7 @@ from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH
 from kubeproof.conformance.conform.real_replay.control_plane import start_control_plane
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.credentials import write_kubeconfig
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import find_helm_version
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import find_helm_version
 from kubeproof.impl.client.requests import DEPLOYMENTS, NAMESPACES
 from tests.conformance.cli.test_repositories import needs_helm
 from tests.conformance.manifests import builders as b

@@ -11,9 +11,9 @@ from kubeproof.conformance.manifests.releases import find_unmodelled, validate_u
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.impl import release as tables
 from kubeproof.impl.release import SUPPORTED, Release, parse_version
 

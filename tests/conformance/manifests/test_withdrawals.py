@@ -12,9 +12,9 @@ from kubeproof.conformance.manifests.app_version import AppVersion
 from kubeproof.conformance.manifests.changing import find_pruned
 from kubeproof.conformance.manifests.fields.withdrawals import find_withdrawals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_changing import plain, service, web
 from tests.conformance.manifests.test_fields import (

@@ -13,7 +13,7 @@ from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, genera
 from kubeproof.conformance.operators.scaffold.executable import find_executable
 from kubeproof.conformance.run.result import InvalidInput
 from tests import commands
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make_remote_release
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_remote_release
 
 NUMBER, TEXT = {"type": "integer", "format": "int32"}, {"type": "string"}
 FIXED = {"x-kubernetes-validations": [{"rule": "self == oldSelf"}]}

@@ -15,9 +15,9 @@ from kubeproof.conformance.run.folders import list_files
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.output_kinds import MARK
 from kubeproof.conformance.run.outputs import is_output, make_scratch_folder, redirect_evidence
-from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import read_tree
 from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, commit, git
 

@@ -15,8 +15,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import ReleaseChoice
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.installation import install
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.impl.scheduler.framework import schedule
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 from tests.conformance.schedule.test_dumps import LIMITS, PLAIN, SANDBOX, URGENT, new

@@ -18,7 +18,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.schedule.placement import place
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run
 from tests.recorded import TESTDATA
 

@@ -12,7 +12,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import Facts, Machine, V
 from kubeproof.conformance.outages.inputs.readers.texts import Field, reject
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Source
 from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import NODES_MAX
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import NODES_MAX
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 REPLICAS_MAX = 15

@@ -9,7 +9,7 @@ from kubeproof.conformance.outages.inputs.readers.addresses import LOCALHOST, pa
 from kubeproof.conformance.outages.inputs.readers.facts import ClientAddress, Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text, has_variable
 from kubeproof.conformance.outages.inputs.records import ELECTED, KUBE_PROXY, KUBELET, Setting
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 
 VARIABLE = "KUBERNETES_SERVICE_HOST"
 NODE_USER = "system:node:"

@@ -15,7 +15,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, nest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents
 
 CLASS = "ClusterClass"
 PLANE_TEMPLATE = "KubeadmControlPlaneTemplate"

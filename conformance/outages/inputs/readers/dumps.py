@@ -24,7 +24,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import (
 from kubeproof.conformance.outages.inputs.readers.installers import OTHER_STORE
 from kubeproof.conformance.outages.inputs.readers.texts import Field
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Setting, Shutdown
-from kubeproof.conformance.systems.kubernetes.inputs.nodes import OLD_ZONE
+from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import OLD_ZONE
 from kubeproof.conformance.systems.kubernetes.node_losses import ETCD_PODS, find_control_plane
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.outages.inputs.readers.addresses import parse_host
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text, has_variable, reject
 from kubeproof.conformance.outages.inputs.records import ETCD, KUBELET, Setting, Source
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 KUBELET_FLAGS = re.compile(r"nodeLeaseDurationSeconds|feature-gates|config(-dir)?|.*HTTP2.*")

@@ -16,7 +16,7 @@ from typing import Any
 
 from kubeproof.conformance.outages.inputs.records import Setting, Source
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Key, Origin
 
 WITH_DEFAULT = re.compile(r"\$\{\w+:?[-=]([^${}\n]*)\}")
 EXPRESSION = re.compile(r"\{\{.{0,500}?\}\}|#\{.{0,500}?\}#|\$\{[^{}\n]*\}|<%=.{0,500}?%>|<[A-Za-z][\w .-]{0,60}>")

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.names import suggest_similar
 from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_modelled
 from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, has_subject

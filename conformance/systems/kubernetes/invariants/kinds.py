@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from difflib import get_close_matches
 
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
 

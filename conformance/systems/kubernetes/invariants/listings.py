@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     PODS,
     READY_PODS,

@@ -19,11 +19,11 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import find_pod_template
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LIMITS
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import WITH_STATUS, Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import OF_CLUSTER, has_kind, is_as_written, is_modelled

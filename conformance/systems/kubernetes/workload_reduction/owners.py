@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import 
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.placing import NO_SCHEDULE
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import DELETE, make_claim_template
 from kubeproof.conformance.systems.kubernetes.failover_model.states.items import TOKEN
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_scale_target
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.conformance.systems.kubernetes.workload_reduction import omissions

@@ -11,7 +11,7 @@ import yaml
 
 import kubeproof
 from kubeproof.conformance.manifests.incidents.placeholders import Guesses, explain_placeholders
-from kubeproof.conformance.systems.kubernetes.inputs.values import read_keys
+from kubeproof.conformance.systems.kubernetes.inputs.helm.values import read_keys
 from tests.conformance.manifests.incidents import shops
 
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")

@@ -26,11 +26,16 @@ from msgspec import Struct
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Incomplete, Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_words
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents, read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import (
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import append_entries, set_entry, set_image, set_texts
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartName, Incomplete, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Omission
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents, read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import (
     CHART,
     KUSTOMIZATIONS,
     SUFFIXES,
@@ -38,11 +43,6 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import (
     list_texts,
     read_manifests,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import append_entries, set_entry, set_image, set_texts
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_words
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import hide_credentials
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.names import ANNOTATIONS_MAX

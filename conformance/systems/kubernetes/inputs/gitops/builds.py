@@ -20,9 +20,9 @@ import msgspec
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import is_output, list_below
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
-from kubeproof.conformance.systems.kubernetes.inputs.applications import read_tree
-from kubeproof.conformance.systems.kubernetes.inputs.capabilities import Capabilities, list_version_options
-from kubeproof.conformance.systems.kubernetes.inputs.charts import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.kept_builds import describe_chart, describe_overlay, read_once
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import (
     ChartName,
     ChartStore,
     Incomplete,
@@ -31,25 +31,29 @@ from kubeproof.conformance.systems.kubernetes.inputs.charts import (
     list_chart_folders,
     report_failed_download,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import (
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import (
+    find_kustomization,
+    read_kustomization,
+    read_parts,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Omission, Overlay
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
+from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Confirmation, Copy
+from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError, Forbidden
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import Capabilities, list_version_options
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.overrides import Overrides
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart, render_overlay
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.upgrades import add_custom_kinds, reads_revision, render_release
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import read_tree
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import (
     INIT_SUBMODULES,
     Checkout,
     list_absent_submodules,
     list_ignored,
     name_repository,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Location
-from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest, get_mapping
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.kept_builds import describe_chart, describe_overlay, read_once
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay
-from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
-from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
-from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Confirmation, Copy
-from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError, Forbidden
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_chart, render_overlay
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import add_custom_kinds, reads_revision, render_release
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 

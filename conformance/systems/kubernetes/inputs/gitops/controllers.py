@@ -12,10 +12,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Key, Location
-from kubeproof.conformance.systems.kubernetes.inputs.fields import format_field_path, walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import format_field_path, walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key, Location
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 REFERENCE = "apiVersion kind name namespace"

@@ -10,8 +10,8 @@ import json
 from collections.abc import Sequence
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_list, get_mapping, list_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import FIELDS
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import FIELDS
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_list, get_mapping, list_mappings
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 GENERATOR = ("name", "namespace", "behavior", "literals", "files", "envs", "env", "options")

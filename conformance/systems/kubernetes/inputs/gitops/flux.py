@@ -33,11 +33,10 @@ from msgspec import Struct
 
 from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, Manifest, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_made_secrets
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, Build, decode_spec, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import (
     acts_as_helm_3,
@@ -52,11 +51,12 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.editing import (
 )
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.ignoring import is_ignored
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import list_malformed, list_unset, substitute
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission, Overlay, format_json
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_made_secrets
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, render_overlay
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartName, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Omission, Overlay, format_json
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, Manifest, get_mapping, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_overlay
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 BOOTSTRAPPED = "flux-system"

@@ -22,12 +22,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore, Incomplete, Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.checkouts import Checkout, find_checkout, name_repository
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import DECISIVE
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, CHART, Manifest, get_mapping, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.gitops import argo, flux, generators
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.controllers import find_unknown_fields
@@ -38,10 +35,19 @@ from kubeproof.conformance.systems.kubernetes.inputs.gitops.previews import rend
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.projects import check_project
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import Unresolved, find_decisive
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import find_kustomization, read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import Omission
-from kubeproof.conformance.systems.kubernetes.inputs.overrides import Overrides
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, Incomplete, Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization, read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Omission
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import (
+    BY_RESOURCE,
+    CHART,
+    Manifest,
+    get_mapping,
+    read_manifests,
+)
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.overrides import Overrides
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
+from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import Checkout, find_checkout, name_repository
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 

@@ -19,16 +19,16 @@ import msgspec
 from msgspec import Struct
 
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Incomplete, Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.confirming import BrokenMachine, report_fault
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import enter_source
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import blame_helm, fill_go, fill_plain, flatten
-from kubeproof.conformance.systems.kubernetes.inputs.kustomizations import read_parts
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Incomplete, Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import read_parts
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.confirming import BrokenMachine, report_fault
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.patches.merge import merged

@@ -16,11 +16,16 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import HELMFILE, Application, read_tree
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartName, list_chart_folders
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Deployer, Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin
-from kubeproof.conformance.systems.kubernetes.inputs.files import (
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_conflicts import find_conflicts
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_refusals import check_condition, check_needs, make_refusal
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_states import State, merge_values, tolerates_missing
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
+from kubeproof.conformance.systems.kubernetes.inputs.gitops.previews import render_preview
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartName, list_chart_folders
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import (
     CHART,
     Manifest,
     get_list,
@@ -28,13 +33,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import (
     list_mappings,
     list_texts,
 )
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_conflicts import find_conflicts
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_refusals import check_condition, check_needs, make_refusal
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_states import State, merge_values, tolerates_missing
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import share_objects
-from kubeproof.conformance.systems.kubernetes.inputs.gitops.previews import render_preview
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import HELMFILE, Application, read_tree
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 

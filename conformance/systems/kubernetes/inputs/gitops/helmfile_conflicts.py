@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from itertools import combinations
 
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.decoding import HOOK
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, refer_to
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import read_annotations
-from kubeproof.conformance.systems.kubernetes.inputs.upgrades import LOOKUP, may_use
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.upgrades import LOOKUP, may_use
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 GroupKind = tuple[str, str]

@@ -19,15 +19,15 @@ from urllib.parse import parse_qsl
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_text
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.blanks import PLACEHOLDER
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Origin, Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_list, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_refusals import check_fields, make_refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import blame_helm, fill_go
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import ADVICE
+from kubeproof.conformance.systems.kubernetes.inputs.helm.blanks import PLACEHOLDER
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import ADVICE
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_list, get_mapping, list_mappings, list_texts
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import hide_credentials
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Copy

@@ -16,13 +16,13 @@ from pathlib import Path
 import msgspec
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.charts import list_chart_folders, list_missing
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, Readable, read_manifests
-from kubeproof.conformance.systems.kubernetes.inputs.kept_renderings import render_once
-from kubeproof.conformance.systems.kubernetes.inputs.overlays import Overlay
-from kubeproof.conformance.systems.kubernetes.inputs.remote.isolation import identify_program
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import list_chart_folders, list_missing
+from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Overlay
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, Readable, read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.programs.isolation import identify_program
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.kept_renderings import render_once
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
 
 
 def read_once(describe: Callable[[], object], render: Callable[[], Readable], limits: Limits) -> list[Manifest]:

@@ -12,13 +12,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import product
 
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_made_secrets
+from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import read_label_selector
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.templates import flatten
-from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
-from kubeproof.conformance.systems.kubernetes.inputs.references import find_made_secrets
-from kubeproof.conformance.systems.kubernetes.inputs.selectors import read_label_selector
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 GLOBAL = (

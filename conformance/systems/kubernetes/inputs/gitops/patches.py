@@ -9,9 +9,9 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.fields import walk
-from kubeproof.conformance.systems.kubernetes.inputs.files import SUFFIXES, Manifest, get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Key, Location, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest, get_mapping
 
 Names = tuple[str, ...]
 """The path of a field without its positions in lists, which a merge changes."""

@@ -12,9 +12,9 @@ from dataclasses import replace
 from pathlib import Path
 
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.charts import has_version, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import has_version, list_chart_folders
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 
 def render_preview(application: Application, build: Build, builder: Callable[[Build], None]) -> Iterator[Application]:

@@ -9,13 +9,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
-from kubeproof.conformance.systems.kubernetes.inputs.applications import Application
-from kubeproof.conformance.systems.kubernetes.inputs.deployers import Refusal
-from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
+from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_applied
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import IN_CLUSTER
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED
-from kubeproof.conformance.systems.kubernetes.inputs.hooks import is_applied
-from kubeproof.conformance.systems.kubernetes.inputs.versions import get_api_group
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings, list_texts
+from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 DEFAULT = {

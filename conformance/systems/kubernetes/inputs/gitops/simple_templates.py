@@ -9,7 +9,7 @@ import json
 import re
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.files import get_mapping
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 SPACE = " \t\r\n"

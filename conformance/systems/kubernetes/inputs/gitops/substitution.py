@@ -13,8 +13,8 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unavailable
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_documents
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_documents
 
 VARIABLE = re.compile(r"\$\$|\$\{(\w++)((?:[^${}]|\$\{\w+\})*+)\}")
 QUOTED = re.compile(r"""^[\s!"#%&'*,>@\[\]`{|}]|^[-?] |: | #|\n|[:\s]$""")

@@ -15,12 +15,12 @@ from typing import Any
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.outputs import make_scratch_folder
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.build_errors import name_versions
-from kubeproof.conformance.systems.kubernetes.inputs.charts import Unevaluated
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.simple_templates import evaluate_simple
-from kubeproof.conformance.systems.kubernetes.inputs.rendering import Chart, get_doubt, render_chart
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unevaluated
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.build_errors import name_versions
+from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, get_doubt, render_chart
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 ACTION = re.compile(r"\{\{([^{}]*)\}\}")

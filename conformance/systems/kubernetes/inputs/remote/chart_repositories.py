@@ -12,9 +12,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from urllib.parse import unquote
 
-from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import EXACT
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address, parse_address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.archives import compute_digest, unpack
+from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import EXACT
 from kubeproof.conformance.systems.kubernetes.inputs.remote.curl import run_curl
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm import Helm, guard_credentials, open_helm
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm_settings import find_repository, locate_repositories

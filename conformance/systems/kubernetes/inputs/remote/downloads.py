@@ -10,9 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import EXACT
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import CHART, SUFFIXES
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, SUFFIXES
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import (
     Address,
     hide_credentials,
@@ -21,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import (
     split_tag,
 )
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import FIXED, Download, Source, obtain, recall
+from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import EXACT
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm_settings import resolve_alias
 from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError, Forbidden, Hosts, Transfer
 

@@ -6,8 +6,8 @@ import os
 import sys
 from pathlib import Path
 
-from kubeproof.conformance.systems.kubernetes.inputs.documents import read_mappings
-from kubeproof.conformance.systems.kubernetes.inputs.files import list_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_mappings
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import list_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address, parse_address
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 

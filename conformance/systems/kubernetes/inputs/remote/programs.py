@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.machine import find_system_fix
-from kubeproof.conformance.systems.kubernetes.inputs.health import TOOLS, try_program
+from kubeproof.conformance.systems.kubernetes.inputs.programs.health import TOOLS, try_program
+from kubeproof.conformance.systems.kubernetes.inputs.programs.isolation import UNREACHED_URL, make_proxy_variables, probe_program
 from kubeproof.conformance.systems.kubernetes.inputs.remote import listeners
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address, parse_address
-from kubeproof.conformance.systems.kubernetes.inputs.remote.isolation import UNREACHED_URL, make_proxy_variables, probe_program
 from kubeproof.conformance.systems.kubernetes.inputs.remote.proxy import Proxy
 from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import CHECK_ACCESS, DownloadError, Hosts, Transfer
 

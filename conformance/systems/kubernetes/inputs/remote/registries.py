@@ -16,9 +16,9 @@ from pathlib import Path
 import msgspec
 
 from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import EXACT, NUMBERS, choose_version
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.archives import compute_digest, unpack
+from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import EXACT, NUMBERS, choose_version
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm import open_helm
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm_settings import locate_docker_logins, locate_logins
 from kubeproof.conformance.systems.kubernetes.inputs.remote.programs import Program, ProgramError, Route

@@ -117,7 +117,7 @@ def detect_reader(line: bytes) -> type[Any] | None:
 
 def explain_near_miss(path: str, line: bytes, number: int = 1) -> str:
     """Return what a line of an unknown file lacks to be that of a reader, or "" if that is more than one key."""
-    from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_unknown_keys
+    from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import note_unknown_keys
 
     try:
         record = msgspec.json.decode(line, type=dict[str, Any])

@@ -23,7 +23,7 @@ def has_yaml_events(start: bytes) -> bool:
 
 def convert_yaml_events(path: str, blocks: Iterable[bytes]) -> Iterator[bytes]:
     """Yield the JSON of a file whose blocks end with a line. Raises InvalidInput."""
-    from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json  # It loads slowly.
+    from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json  # It loads slowly.
 
     line = 1
     for text in _split_events(path, blocks):

@@ -17,9 +17,9 @@ from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import join_chunks
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed, read_documents
-from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import Outlines, note_stored
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_dumps import UnusualYaml, parse_dump
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import Outlines, note_stored
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_dumps import UnusualYaml, parse_dump
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import COMPONENT_LEASES

@@ -27,7 +27,7 @@ from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.names import join_names
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
-from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, convert_to_json, is_yaml
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import PATTERNS, VersionBetween
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.discovery import normalize_entries

@@ -10,7 +10,7 @@ from __future__ import annotations
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.trace_keys import note_unknown_keys
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import MISSING
 from kubeproof.conformance.systems.kubernetes.recorded_responses.comparing import Agreement, ComparingChecker, Mismatch

@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from kubeproof.conformance.systems.kubernetes.inputs.remote import isolation
+from kubeproof.conformance.systems.kubernetes.inputs.programs import isolation
 from tests.conformance.systems.kubernetes.inputs.remote.servers import serve
 
 

@@ -16,16 +16,16 @@ import yaml
 
 from kubeproof.conformance.manifests.incidents import new_outages
 from kubeproof.conformance.run import kept
-from kubeproof.conformance.systems.kubernetes.inputs import rendering
+from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering
 from tests.commands import run
 from tests.conformance.cli.test_blocking import BLOCKING
 from tests.conformance.cli.test_gate_coverage import RECREATE, serve
 from tests.conformance.cli.test_pull_requests import commit, configure
 from tests.conformance.cli.test_repositories import CHART, SINGLE, needs_helm, needs_kustomize, write
 from tests.conformance.manifests.test_reading import BOTH
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application, make_kustomization
 from tests.conformance.systems.kubernetes.inputs.remote.servers import Handler
 from tests.conformance.systems.kubernetes.inputs.remote.test_remote_inputs import BASES, make_overlay, make_release
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make_application, make_kustomization
 from tests.fault_injection import OPTIONS, Fault, Injector, list_faults, may_last
 
 pytestmark = [pytest.mark.long, needs_helm, needs_kustomize]

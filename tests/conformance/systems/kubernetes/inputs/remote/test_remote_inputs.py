@@ -16,17 +16,17 @@ from kubeproof.conformance.manifests.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.chart_versions import choose_version
-from kubeproof.conformance.systems.kubernetes.inputs.charts import ChartStore
-from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore
+from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
+from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import choose_version
 from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, git, verify
 from tests.conformance.cli.test_repositories import SINGLE, needs_helm, needs_kustomize, write
 from tests.conformance.manifests.repairs.test_repairs import apply_diff
 from tests.conformance.manifests.test_reading import BOTH, BUDGET
+from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make, make_application, make_kustomization
 from tests.conformance.systems.kubernetes.inputs.remote.servers import PASSWORD, REPLICAS, make_chart, run_registry
-from tests.conformance.systems.kubernetes.inputs.test_gitops import make, make_application, make_kustomization
 from tests.sampling import sample
 
 pytestmark = [pytest.mark.long, needs_helm, needs_kustomize]

@@ -1,0 +1,1 @@
+"""Prepares a kustomization for an offline build."""

@@ -1,0 +1,1 @@
+"""Runs Helm and kustomize, tells their failures from errors of the input, and traces their output back to its files."""
