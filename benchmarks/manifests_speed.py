@@ -23,10 +23,10 @@ from itertools import product
 from pathlib import Path
 from random import Random
 
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
-from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

@@ -134,7 +134,7 @@ SUBJECTS = (
         formats="conformance.systems.kubernetes.logs.formats:FORMATS",
         joint_check="conformance.systems.kubernetes.logs.specifications.checking:JOINT_CHECK",
     ),
-    Subject("manifests", formats="conformance.manifests.incidents.formats:FORMATS"),
+    Subject("manifests", formats="conformance.manifests.explanations.formats:FORMATS"),
     Subject(
         "control-plane",
         model="conformance.systems.kubernetes.model.model:model",

@@ -130,7 +130,7 @@ def _reset_signals() -> None:
 def lift_default_memory_limit():
     """The default limit of `manifests` counts the whole process, and a worker of pytest keeps the memory of earlier tests."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("kubeproof.conformance.manifests.effort.MEMORY", Limits())
+        patch.setattr("kubeproof.conformance.manifests.planning.effort.MEMORY", Limits())
         yield
 
 

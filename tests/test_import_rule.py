@@ -277,7 +277,7 @@ def test_shared_writers_know_no_details_of_a_single_command():
 WITHOUT_CIRCLES = (
     "conformance/explore",
     "conformance/outages",
-    "conformance/manifests/incidents",
+    "conformance/manifests/explanations",
     "conformance/systems/election",
     "conformance/systems/kubernetes/inputs",
     "conformance/systems/kubernetes/failover_model",

@@ -11,9 +11,9 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
-from kubeproof.conformance.manifests.cluster.api import Api
-from kubeproof.conformance.manifests.failover_hazards import FAULTS as OF_MANIFESTS
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.model.cluster.api import Api
+from kubeproof.conformance.manifests.planning.failover_hazards import FAULTS as OF_MANIFESTS
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.outages.advice.hazards import FAULTS as OF_FAILURES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed

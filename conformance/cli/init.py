@@ -133,7 +133,7 @@ def _describe_application(application: Application) -> str:
 
 def _survey_manifests(root: Path) -> tuple[list[Application], list[str]]:
     """Return today's applications that may have pods, and the hosts of their remote inputs. None of these is contacted."""
-    from kubeproof.conformance.manifests.discovery import discover
+    from kubeproof.conformance.manifests.applications.discovery import discover
     from kubeproof.conformance.manifests.settings import Settings
     from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile import find_helmfiles
     from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, list_chart_folders, list_missing

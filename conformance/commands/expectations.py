@@ -13,13 +13,13 @@ from kubeproof.conformance.run.configuration import reject_key
 from kubeproof.conformance.run.result import InvalidInput
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.manifests.accepted import Acceptance
+    from kubeproof.conformance.manifests.reading.accepted import Acceptance
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
 
 def read_expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
     """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
-    from kubeproof.conformance.manifests.accepted import parse_configured
+    from kubeproof.conformance.manifests.reading.accepted import parse_configured
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
 
     if (project := read_project(folder)) is None:

@@ -17,7 +17,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.manifests.events import includes_any, parse_event
+from kubeproof.conformance.manifests.model.events import includes_any, parse_event
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.conditions import find_untracked
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.observer import update_template
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import (

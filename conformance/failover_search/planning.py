@@ -22,8 +22,8 @@ from kubeproof.conformance.failover_search.control_plane import (
 )
 from kubeproof.conformance.failover_search.hazards import list_hazards
 from kubeproof.conformance.failover_search.reading import ClusterFiles
-from kubeproof.conformance.manifests.cluster.api import Api
-from kubeproof.conformance.manifests.left_out import report_left_out
+from kubeproof.conformance.manifests.model.cluster.api import Api
+from kubeproof.conformance.manifests.reading.left_out import report_left_out
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.workloads import find_toleration
 from kubeproof.conformance.outages.skew import account_for_skew

@@ -11,11 +11,11 @@ from pathlib import Path
 
 from msgspec import structs
 
-from kubeproof.conformance.manifests.accepted import Acceptance
-from kubeproof.conformance.manifests.incidents.accounts import list_open_risks
-from kubeproof.conformance.manifests.left_out import find_unaccepted
-from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut
-from kubeproof.conformance.manifests.risks import Effect
+from kubeproof.conformance.manifests.explanations.accounts import list_open_risks
+from kubeproof.conformance.manifests.reading.accepted import Acceptance
+from kubeproof.conformance.manifests.reading.left_out import find_unaccepted
+from kubeproof.conformance.manifests.reading.reading import Inputs, NoWorkload, OnlyLeftOut
+from kubeproof.conformance.manifests.review.risks import Effect
 from kubeproof.conformance.outages.inputs.description import Description
 from kubeproof.conformance.outages.inputs.folders import RENDERED
 from kubeproof.conformance.outages.inputs.layout import build_plane, list_unmodelled

@@ -22,7 +22,7 @@ from kubeproof.conformance.failover_search.reading import ClusterFiles, read_clu
 from kubeproof.conformance.failover_search.running import Searcher, SearchResult, delete_run
 from kubeproof.conformance.failover_search.scheduling import Schedule
 from kubeproof.conformance.failover_search.sightings import open_sightings
-from kubeproof.conformance.manifests.accepted import Acceptance
+from kubeproof.conformance.manifests.reading.accepted import Acceptance
 from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
 from kubeproof.conformance.run.decision import Account, decide, report_gap
 from kubeproof.conformance.run.details.exploration import ExplorationDetails

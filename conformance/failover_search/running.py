@@ -15,7 +15,7 @@ from kubeproof.conformance.failover_search.budgets import OF_CONTROL_PLANE
 from kubeproof.conformance.failover_search.invariants import EVENTS
 from kubeproof.conformance.failover_search.planning import Search
 from kubeproof.conformance.failover_search.sightings import Sightings
-from kubeproof.conformance.manifests.accepted import Acceptance
+from kubeproof.conformance.manifests.reading.accepted import Acceptance
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, SearchSize
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.kept import Entry

@@ -151,7 +151,7 @@ def manifests(
     command="helm template .", are written as in kubeproof.toml, which is not read. Raises InvalidInput.
     """
     from kubeproof.conformance.commands.manifests.job import check_manifests
-    from kubeproof.conformance.manifests.accepted import parse_configured
+    from kubeproof.conformance.manifests.reading.accepted import parse_configured
     from kubeproof.conformance.manifests.settings import Accept
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
 

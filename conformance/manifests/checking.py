@@ -2,7 +2,7 @@
 
 `prepare_applications` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
 kustomization, or a set of plain files. Each one is paired with its deployed version (`discovery`, or `base` for a pull request),
-rendered, and read into a `Problem` (`reading`). When all have been read, `searches` hands each to `incidents.results`, which
+rendered, and read into a `Problem` (`reading`). When all have been read, `searches` hands each to `explanations`, which
 explores it and explains the findings. If there are several applications, invalid input in one does not stop the others.
 """
 
@@ -19,46 +19,53 @@ from typing import Any
 import msgspec
 from msgspec import structs
 
-from kubeproof.conformance.manifests.accepted import (
+from kubeproof.conformance.manifests.applications.apart import note_apart
+from kubeproof.conformance.manifests.applications.discovery import Versions, find_versions, name_some
+from kubeproof.conformance.manifests.applications.joints import Joint, Member, Sharing, relates_applications, share_invariants
+from kubeproof.conformance.manifests.applications.ledger import record, record_applications, record_values
+from kubeproof.conformance.manifests.explanations.changed_lines import point_at_changes
+from kubeproof.conformance.manifests.explanations.placeholders import Guesses
+from kubeproof.conformance.manifests.explanations.results import (
+    KIND,
+    check_manifests,
+    report_assessed,
+    report_unrendered,
+)
+from kubeproof.conformance.manifests.explanations.values import ValuesFinder
+from kubeproof.conformance.manifests.model.cluster.workloads import KINDS
+from kubeproof.conformance.manifests.model.events import parse_event, resolve_aliases
+from kubeproof.conformance.manifests.model.properties import PROPERTIES
+from kubeproof.conformance.manifests.planning.explorer import Explorer
+from kubeproof.conformance.manifests.planning.searches import (
+    Prepared,
+    Search,
+    Searches,
+    announce_errors,
+    name_idle,
+    note_omitted,
+)
+from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.pull_requests.base import Base, render_application
+from kubeproof.conformance.manifests.pull_requests.old_errors.proposal import Proposal
+from kubeproof.conformance.manifests.pull_requests.old_errors.reading import read_change
+from kubeproof.conformance.manifests.pull_requests.unread_changes import narrow_search
+from kubeproof.conformance.manifests.reading.accepted import (
     EXTERNAL,
     LEFT_OUT,
     PSEUDO_PROPERTIES,
     Acceptance,
     record_application,
 )
-from kubeproof.conformance.manifests.apart import note_apart
-from kubeproof.conformance.manifests.base import Base, render_application
-from kubeproof.conformance.manifests.chart_demands import report_unused
-from kubeproof.conformance.manifests.cluster.workloads import KINDS
-from kubeproof.conformance.manifests.discovery import Versions, find_versions, name_some
-from kubeproof.conformance.manifests.events import parse_event, resolve_aliases
-from kubeproof.conformance.manifests.explorer import Explorer
-from kubeproof.conformance.manifests.fields.release_names import shows_guessed_release
-from kubeproof.conformance.manifests.helm_upgrades import find_looked_up_sizes, find_undefined_kinds, look_up_deployed
-from kubeproof.conformance.manifests.hidden_values import read_discreetly
-from kubeproof.conformance.manifests.incidents.changed_lines import point_at_changes
-from kubeproof.conformance.manifests.incidents.placeholders import Guesses
-from kubeproof.conformance.manifests.incidents.results import (
-    KIND,
-    check_manifests,
-    report_assessed,
-    report_unrendered,
-)
-from kubeproof.conformance.manifests.incidents.values import ValuesFinder
-from kubeproof.conformance.manifests.joints import Joint, Member, Sharing, relates_applications, share_invariants
-from kubeproof.conformance.manifests.ledger import record, record_applications, record_values
-from kubeproof.conformance.manifests.left_out import (
+from kubeproof.conformance.manifests.reading.helm_upgrades import find_looked_up_sizes, find_undefined_kinds, look_up_deployed
+from kubeproof.conformance.manifests.reading.hidden_values import read_discreetly
+from kubeproof.conformance.manifests.reading.left_out import (
     describe,
     is_accepted,
     list_event_names,
     report_application,
     report_refusal,
 )
-from kubeproof.conformance.manifests.old_errors.proposal import Proposal
-from kubeproof.conformance.manifests.old_errors.reading import read_change
-from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.properties import PROPERTIES
-from kubeproof.conformance.manifests.reading import (
+from kubeproof.conformance.manifests.reading.reading import (
     NAMED_MAX,
     Inputs,
     NoWorkload,
@@ -68,20 +75,13 @@ from kubeproof.conformance.manifests.reading import (
     read_inputs,
 )
 from kubeproof.conformance.manifests.repairs.targets import locate_fixes
-from kubeproof.conformance.manifests.risks import FACTS, OBJECTS_ACCEPTED, make_fact
-from kubeproof.conformance.manifests.searches import (
-    Prepared,
-    Search,
-    Searches,
-    announce_errors,
-    name_idle,
-    note_omitted,
-)
-from kubeproof.conformance.manifests.set_values import SetValues
+from kubeproof.conformance.manifests.results.chart_demands import report_unused
+from kubeproof.conformance.manifests.results.set_values import SetValues
+from kubeproof.conformance.manifests.review.fields.release_names import shows_guessed_release
+from kubeproof.conformance.manifests.review.risks import FACTS, OBJECTS_ACCEPTED, make_fact
+from kubeproof.conformance.manifests.review.traffic import HAZARDS
+from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.manifests.traffic import HAZARDS
-from kubeproof.conformance.manifests.unread_changes import narrow_search
-from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.english import join_with_and
@@ -491,7 +491,7 @@ def _search(
         raise origins[0].make_error(f"{where}: {problem_}") if len(origins) == 1 else error from None
     if not has_only_invariants and any("failover" in list_event_names(event) for event in events):
         # The model of failover takes a while to import, and no default event needs it.
-        from kubeproof.conformance.manifests.failover_hazards import add_hazards
+        from kubeproof.conformance.manifests.planning.failover_hazards import add_hazards
 
         results = add_hazards(results, inputs, limits)
     results = point_at_changes(results, inputs, base.folder if base else None)

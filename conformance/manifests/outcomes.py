@@ -3,8 +3,8 @@
 An `Exploration` has an `Outcome` for each event, with what was checked, found and missed. Each violation has a
 `Counterexample`: a list of `Step`s, each with its `Write`s and the `Placement` of pods on nodes after it.
 
-These types are plain data with fixed names for pods and nodes, unlike the compact states of the search. `incidents/` builds the
-reports from them.
+These types are plain data with fixed names for pods and nodes, unlike the compact states of the search. `explanations/` builds
+the reports from them.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal, NamedTuple
 
-from kubeproof.conformance.manifests.causes import CAUSE_PREFIX, Cause
-from kubeproof.conformance.manifests.cluster.obstacles import Obstacle
+from kubeproof.conformance.manifests.model.causes import CAUSE_PREFIX, Cause
+from kubeproof.conformance.manifests.model.cluster.obstacles import Obstacle
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.gaps import Gap

@@ -491,7 +491,7 @@ EXACT = (
         remedy="The search of an invariant uses it only for steps and states that the invariant cannot see.",
     ),
 )
-"""The reductions that lose nothing which their search reads. `world/traits.py` has their conditions."""
+"""The reductions that lose nothing which their search reads. `model/world/traits.py` has their conditions."""
 OTHERS = (CURRENT_CACHES, UNOBSERVED_INSTALLATION, NO_CLOCK, TERMINATING_PODS, RELIABLE_PODS, EVEN_LOAD, CHOSEN_SIZES, *EXACT)
 
 SIMPLIFICATIONS: tuple[Simplification, ...] = (*LIFTED, *BLINDING, *OTHERS)

@@ -26,8 +26,8 @@ from msgspec import UNSET
 from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, SWEEP, load_simulation
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.manifests import incidents
-from kubeproof.conformance.manifests.incidents import formats as manifests
+from kubeproof.conformance.manifests import explanations
+from kubeproof.conformance.manifests.explanations import formats as manifests
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.details.base import Details
@@ -91,7 +91,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
 
             details |= replay_specification(path, run, model, limits)
             account.used.add(CUSTOM_MODEL)
-        elif run.header.system == incidents.SYSTEM:
+        elif run.header.system == explanations.SYSTEM:
             details |= manifests.replay_manifests(path, run, limits, stand_in)
         else:
             with nullcontext() if model is None else import_model(model) as own:
@@ -162,7 +162,7 @@ def _has_custom_mapping(header: Header) -> bool:
 
 def is_of_kubernetes(header: Header) -> bool:
     """Return whether the reference has made a Run as a release of Kubernetes."""
-    return header.system in (*OF_KUBERNETES, incidents.SYSTEM) or header.options.get("simulation") == "cluster"
+    return header.system in (*OF_KUBERNETES, explanations.SYSTEM) or header.options.get("simulation") == "cluster"
 
 
 def _compare(path: str, run: RunReader[Event], maker: Replayer, details: ReplayDetails) -> None:

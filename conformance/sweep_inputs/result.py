@@ -14,8 +14,8 @@ from kubeproof.conformance.failover_search import table
 from kubeproof.conformance.failover_search.hazards import demand_hazard, list_hazards, list_reachable
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.result import Expectations, read_files
-from kubeproof.conformance.manifests.cluster.api import Api
-from kubeproof.conformance.manifests.left_out import report_left_out
+from kubeproof.conformance.manifests.model.cluster.api import Api
+from kubeproof.conformance.manifests.reading.left_out import report_left_out
 from kubeproof.conformance.outages.inputs.description import Description, read_seconds
 from kubeproof.conformance.outages.inputs.nodes import replace_nodes
 from kubeproof.conformance.outages.inputs.plane import API_WRITES, Plane

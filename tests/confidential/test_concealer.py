@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kubeproof.conformance.manifests.incidents import patches
+from kubeproof.conformance.manifests.explanations import patches
 from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTest
 from kubeproof.conformance.operators.harness.record import Ending, Entry, Record
 from kubeproof.conformance.operators.harness.timeline.concealing import note_confidential

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.manifests.causes import Reason
-from kubeproof.conformance.manifests.set_values import SetValues
+from kubeproof.conformance.manifests.model.causes import Reason
+from kubeproof.conformance.manifests.results.set_values import SetValues
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Suggestion
 from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict

@@ -3,7 +3,7 @@
 import subprocess
 
 from tests.conformance.cli.test_repositories import SINGLE
-from tests.conformance.manifests.test_reading import BOTH
+from tests.conformance.manifests.reading.test_reading import BOTH
 
 DRAINABLE = BOTH
 BLOCKS_DRAINS = SINGLE

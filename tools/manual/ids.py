@@ -20,7 +20,7 @@ from kubeproof.conformance.conform.known_flaws.hazards.shipped import HAZARDS_BY
 from kubeproof.conformance.conform.known_flaws.races import RACES
 from kubeproof.conformance.conform.store import needs, progress
 from kubeproof.conformance.explore.system import DEADLOCK
-from kubeproof.conformance.manifests import traffic
+from kubeproof.conformance.manifests.review import traffic
 from kubeproof.conformance.proofs.describe import state_claim
 from kubeproof.conformance.proofs.design_goals import STOPS_WRITING_SENTENCE
 from kubeproof.conformance.proofs.work import CONTROLS

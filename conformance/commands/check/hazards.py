@@ -31,7 +31,7 @@ def _list_hazards_of_model(header: Header) -> Collection[object]:
     if header.system == SWEEP:
         return (header.options.get("hazard"),)
     if header.system == "manifests":
-        from kubeproof.conformance.manifests import traffic
+        from kubeproof.conformance.manifests.review import traffic
 
         return traffic.HAZARDS
     return ()

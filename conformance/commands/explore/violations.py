@@ -121,7 +121,7 @@ def _describe_delays(violation: ExploredViolation, details: ExplorationDetails) 
     for component, step in violation.slow.failed_writes.items():
         yield f"these steps need a failed request: a status write of {component} must fail before {violation.sentences[step - 1]}"
     if violation.slow.is_needed and any(search.place for search in details.searches or ()):
-        from kubeproof.conformance.manifests.accepted import format_entry  # Only a search of files has loaded it.
+        from kubeproof.conformance.manifests.reading.accepted import format_entry  # Only a search of files has loaded it.
 
         entry = format_entry(violation.property, None, if_slow=True)
         yield f"to accept only such orders, add to kubeproof.toml `accept = [{entry}]`"

@@ -12,7 +12,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.causes import Reason, decode_cause
+from kubeproof.conformance.manifests.model.causes import Reason, decode_cause
 from kubeproof.conformance.run.decision import report_gap
 from kubeproof.conformance.run.details.manifests import (
     BaseDetails,

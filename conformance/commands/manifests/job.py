@@ -21,9 +21,9 @@ from kubeproof.conformance.run.progress import is_progress_shown, show_progress
 from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.manifests.accepted import Acceptance
-    from kubeproof.conformance.manifests.base import Base
-    from kubeproof.conformance.manifests.searches import Prepared
+    from kubeproof.conformance.manifests.planning.searches import Prepared
+    from kubeproof.conformance.manifests.pull_requests.base import Base
+    from kubeproof.conformance.manifests.reading.accepted import Acceptance
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
@@ -45,17 +45,17 @@ def check_manifests(
     """
     from kubeproof.conformance.commands.manifests.completeness import has_all_manifests
     from kubeproof.conformance.commands.manifests.inner_configurations import list_inner_configurations
-    from kubeproof.conformance.manifests.accepted import track_usage
+    from kubeproof.conformance.manifests.applications.ledger import open_ledger
     from kubeproof.conformance.manifests.checking import check_applications
-    from kubeproof.conformance.manifests.demands import (
+    from kubeproof.conformance.manifests.reading.accepted import track_usage
+    from kubeproof.conformance.manifests.results.demands import (
         list_change_demands,
         list_invariant_demands,
         list_kind_demands,
         list_setting_demands,
         report_demands,
     )
-    from kubeproof.conformance.manifests.ledger import open_ledger
-    from kubeproof.conformance.manifests.unneeded import warn_of_unneeded
+    from kubeproof.conformance.manifests.results.unneeded import warn_of_unneeded
 
     typed = parse_invariants(options)
     with track_usage() as usage, open_ledger() as ledger:

@@ -9,7 +9,7 @@ from typing import Self
 from kubeproof.conformance.commands.manifests import problems, text
 from kubeproof.conformance.commands.manifests.causes import find_causes, find_obstacles, find_warnings, list_repairs
 from kubeproof.conformance.commands.manifests.patches import format_best_patches, note_other_patches
-from kubeproof.conformance.manifests.events import name_event
+from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Diagnosis, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from kubeproof.conformance.commands.manifests.causes import Cause, Obstacle, Symptom
 from kubeproof.conformance.commands.manifests.wording import name_applications, name_few, name_occasions
-from kubeproof.conformance.manifests.events import name_event
+from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
@@ -43,7 +43,7 @@ def are_hazards(violated: Collection[str]) -> bool:
     """Return whether there are violated properties, and each is a hazard that the user has forbidden."""
     if not violated:
         return False
-    from kubeproof.conformance.manifests.traffic import HAZARDS  # The command starts without the search.
+    from kubeproof.conformance.manifests.review.traffic import HAZARDS  # The command starts without the search.
 
     return HAZARDS.keys() >= {*violated}
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
 from kubeproof.conformance.commands.manifests.wording import CLAIMS, join_claims, name_applications, name_claims, name_few
-from kubeproof.conformance.manifests.events import name_event
+from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.run.details.manifests import BaseDetails, Exemption, ManifestsDetails, Repairs
@@ -55,7 +55,7 @@ def _select_events(results: Iterable[Result]) -> list[Result]:
 
 def _has_searched(result: Result) -> bool:
     """Return whether the search of an event has a verdict, and not only the review of its manifests."""
-    from kubeproof.conformance.manifests.properties import PROPERTIES  # The command starts without the search.
+    from kubeproof.conformance.manifests.model.properties import PROPERTIES  # The command starts without the search.
 
     return not PROPERTIES.keys().isdisjoint(list_checked(result))
 
@@ -219,7 +219,7 @@ def _list_exemptions(events: Events) -> list[str]:
 
 
 def _list_short_notes(event: ManifestsDetails) -> list[str]:
-    from kubeproof.conformance.manifests.traffic import omit_option  # The command starts without the search.
+    from kubeproof.conformance.manifests.review.traffic import omit_option  # The command starts without the search.
 
     return [*map(omit_option, event.main_notes)]
 

@@ -14,13 +14,13 @@ from kubeproof.conformance.commands.manifests.inner_configurations import list_i
 from kubeproof.conformance.commands.manifests.job import parse_invariants
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.verify.project import Project
-from kubeproof.conformance.manifests.demands import (
+from kubeproof.conformance.manifests.applications.ledger import Ledger
+from kubeproof.conformance.manifests.results.demands import (
     list_invariant_demands,
     list_kind_demands,
     list_setting_demands,
     report_demands,
 )
-from kubeproof.conformance.manifests.ledger import Ledger
 from kubeproof.conformance.run.decision import Account
 from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits

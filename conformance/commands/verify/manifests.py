@@ -28,9 +28,9 @@ from kubeproof.conformance.run.machine import MachineFault, collect_faults, reje
 from kubeproof.conformance.run.result import InvalidInput, Result
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.manifests.accepted import Acceptance, Usage
-    from kubeproof.conformance.manifests.base import Base
-    from kubeproof.conformance.manifests.searches import Prepared, Searches
+    from kubeproof.conformance.manifests.planning.searches import Prepared, Searches
+    from kubeproof.conformance.manifests.pull_requests.base import Base
+    from kubeproof.conformance.manifests.reading.accepted import Acceptance, Usage
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
@@ -42,7 +42,7 @@ RunOthers = Callable[[], Sequence[Result]]
 
 def load_engine() -> None:
     """Import the modules that check manifests. That takes seconds, which would use up a short time limit before any check."""
-    for name in ("commands.verify.demands", "manifests.checking", "manifests.searches"):
+    for name in ("commands.verify.demands", "manifests.checking", "manifests.planning.searches"):
         import_module(f"kubeproof.conformance.{name}")
 
 
@@ -66,8 +66,8 @@ def check_entries(project: Project, given: VerifyOptions, execution: Execution, 
 def _check_project(
     project: Project, given: VerifyOptions, execution: Execution, faults: Sequence[MachineFault], run_others: RunOthers
 ) -> list[Result]:
-    from kubeproof.conformance.manifests.accepted import track_usage
-    from kubeproof.conformance.manifests.unneeded import warn_of_unneeded
+    from kubeproof.conformance.manifests.reading.accepted import track_usage
+    from kubeproof.conformance.manifests.results.unneeded import warn_of_unneeded
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
 
     entries = [*list_manifests(project, HERE, given.release)]
@@ -101,8 +101,8 @@ def _check_project(
 
 def _select_tested(project: Project, accepted: Sequence[Acceptance], usage: Usage) -> list[Acceptance]:
     """Return the acceptances that no other part of the configuration can need."""
-    from kubeproof.conformance.manifests.accepted import PSEUDO_PROPERTIES
-    from kubeproof.conformance.manifests.risks import FACTS
+    from kubeproof.conformance.manifests.reading.accepted import PSEUDO_PROPERTIES
+    from kubeproof.conformance.manifests.review.risks import FACTS
 
     whole = read_project(HERE) or project
     entries = [*(accepted if whole.manifests == project.manifests else usage.select_named(accepted)), *usage.annotated]
@@ -124,8 +124,8 @@ def _check_each(
     base: Base | None,
 ) -> Iterator[Result]:
     from kubeproof.conformance.commands.verify.demands import CheckedEntry, report_own_demands, report_shared_demands
-    from kubeproof.conformance.manifests.ledger import open_ledger
-    from kubeproof.conformance.manifests.searches import Searches, announce_errors, name_idle, select_idle
+    from kubeproof.conformance.manifests.applications.ledger import open_ledger
+    from kubeproof.conformance.manifests.planning.searches import Searches, announce_errors, name_idle, select_idle
 
     invariants, accepted = expectations
     former_shared = read_former_invariants(base.folder, invariants) if base and invariants else ()
@@ -181,7 +181,7 @@ def _find_keys(entry: str | ManifestsOptions) -> Keys:
 
 def _open_base(ref: str, project: Project, release: str | None, resources: ExitStack) -> tuple[Base, list[ManifestsOptions]]:
     """Return the base and its entries. Without a usable configuration it gets today's, but never today's hosts."""
-    from kubeproof.conformance.manifests.base import Base
+    from kubeproof.conformance.manifests.pull_requests.base import Base
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads
     from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import copy_base
 
@@ -217,10 +217,10 @@ def _list_former_invariants(
 
 def list_skippable_properties(project: Project) -> tuple[str, ...]:
     """Return the properties that no result has if no manifest differs from the base."""
-    from kubeproof.conformance.manifests.properties import PROPERTIES
-    from kubeproof.conformance.manifests.risks import FACTS
-    from kubeproof.conformance.manifests.traffic import HAZARDS
-    from kubeproof.conformance.manifests.wiring import WIRING
+    from kubeproof.conformance.manifests.model.properties import PROPERTIES
+    from kubeproof.conformance.manifests.review.risks import FACTS
+    from kubeproof.conformance.manifests.review.traffic import HAZARDS
+    from kubeproof.conformance.manifests.review.wiring import WIRING
 
     names = [*PROPERTIES, *WIRING, *HAZARDS, *FACTS, *project.invariants]
     for options in list_manifests(project, HERE):

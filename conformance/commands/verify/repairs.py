@@ -11,8 +11,8 @@ from kubeproof.conformance.run.result import Result
 from kubeproof.conformance.run.verdict import Verdict
 
 if TYPE_CHECKING:
-    from kubeproof.conformance.manifests.base import Base
-    from kubeproof.conformance.manifests.searches import Searches
+    from kubeproof.conformance.manifests.planning.searches import Searches
+    from kubeproof.conformance.manifests.pull_requests.base import Base
 
     Extend = Callable[[Searches], int]
     """Gives searches longer rounds, and returns their number."""

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from msgspec import UNSET
 
-from kubeproof.conformance.manifests.base import Base
+from kubeproof.conformance.manifests.pull_requests.base import Base
 from kubeproof.conformance.manifests.repairs.edits import Edits, derive_edits, overlaps, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
 from kubeproof.conformance.manifests.repairs.workspace import Check, Workspace

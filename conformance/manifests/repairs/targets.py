@@ -18,10 +18,10 @@ from typing import Any, NamedTuple
 import yaml
 from yaml import Node
 
-from kubeproof.conformance.manifests.incidents.narratives import format_ref
-from kubeproof.conformance.manifests.incidents.placeholders import NAME, NAMESPACE, refer_to_patched
-from kubeproof.conformance.manifests.incidents.values import NAMES
-from kubeproof.conformance.manifests.reading import Inputs
+from kubeproof.conformance.manifests.explanations.narratives import format_ref
+from kubeproof.conformance.manifests.explanations.placeholders import NAME, NAMESPACE, refer_to_patched
+from kubeproof.conformance.manifests.explanations.values import NAMES
+from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.repairs.edits import Edits, read_editable
 from kubeproof.conformance.manifests.repairs.yaml_files import NotEditable, Splice, YamlFile, get_child, get_text
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, Place, Suggestion, collect_suggestions

@@ -7,7 +7,7 @@ import shutil
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
-from kubeproof.conformance.manifests.base import Base
+from kubeproof.conformance.manifests.pull_requests.base import Base
 from kubeproof.conformance.manifests.repairs.edits import Edits, apply_edits, group_by_file, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
 from kubeproof.conformance.run.result import Result

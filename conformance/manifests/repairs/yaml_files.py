@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import yaml
 from yaml import MappingNode, Node, ScalarNode, SequenceNode
 
-from kubeproof.conformance.manifests.incidents.patches import CONTAINERS, derive_patch
+from kubeproof.conformance.manifests.explanations.patches import CONTAINERS, derive_patch
 from kubeproof.conformance.manifests.repairs.edits import Edits, derive_edits
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 
 from kubeproof.conformance.manifests import simplifications as declared
-from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.manifests.detail import runs_with_event
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.model.detail import runs_with_event
+from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.search.generated_names import find_spelt_name
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation

@@ -18,11 +18,20 @@ from itertools import product
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.causes import Cause, Reason
-from kubeproof.conformance.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.manifests.cluster.groups import list_claims
-from kubeproof.conformance.manifests.events import FAULTS, INSTALLED, Version
-from kubeproof.conformance.manifests.losses import find_tied_claims, waits_for_dead_pods
+from kubeproof.conformance.manifests.model.causes import Cause, Reason
+from kubeproof.conformance.manifests.model.cluster.capacity import ZONE
+from kubeproof.conformance.manifests.model.cluster.groups import list_claims
+from kubeproof.conformance.manifests.model.events import FAULTS, INSTALLED, Version
+from kubeproof.conformance.manifests.model.losses import find_tied_claims, waits_for_dead_pods
+from kubeproof.conformance.manifests.model.state import (
+    AVAILABLE,
+    CORDONED,
+    UNREACHABLE,
+    Memo,
+)
+from kubeproof.conformance.manifests.model.world.filters import AFFINITY, SPREAD, name_rule
+from kubeproof.conformance.manifests.model.world.world import World
+from kubeproof.conformance.manifests.planning.sizes import count_spare
 from kubeproof.conformance.manifests.search.placements import Counts, Installation
 from kubeproof.conformance.manifests.search.replicas import (
     Generation,
@@ -33,15 +42,6 @@ from kubeproof.conformance.manifests.search.replicas import (
 from kubeproof.conformance.manifests.search.scaling import ScalingSearch, search_scaling
 from kubeproof.conformance.manifests.search.tally import Tally
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.manifests.sizes import count_spare
-from kubeproof.conformance.manifests.state import (
-    AVAILABLE,
-    CORDONED,
-    UNREACHABLE,
-    Memo,
-)
-from kubeproof.conformance.manifests.world.filters import AFFINITY, SPREAD, name_rule
-from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of

@@ -8,16 +8,16 @@ from functools import cached_property
 from itertools import cycle, islice
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.events import INSTALLED, Version
+from kubeproof.conformance.manifests.model.events import INSTALLED, Version
+from kubeproof.conformance.manifests.model.state import AVAILABLE, NO_POD, NOWHERE, Memo, PodChange, State, change_phase
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.manifests.search.bounds import Bounds, Period
 from kubeproof.conformance.manifests.search.counters import generate_statuses, reads_only_counters
 from kubeproof.conformance.manifests.search.evaluation import CHANGING, find_projected, project
 from kubeproof.conformance.manifests.search.observation import Observation
 from kubeproof.conformance.manifests.search.replicas import create_pods
 from kubeproof.conformance.manifests.search.tally import Tally
-from kubeproof.conformance.manifests.state import AVAILABLE, NO_POD, NOWHERE, Memo, PodChange, State, change_phase
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import READY_PODS
 from kubeproof.conformance.systems.kubernetes.invariants.listings import ignores_deleted_pods, ignores_unready_pods, lists_pods

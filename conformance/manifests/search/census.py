@@ -18,22 +18,31 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import combinations
 
-from kubeproof.conformance.manifests.causes import Cause, Reason
-from kubeproof.conformance.manifests.cluster.workloads import Workload
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import INSTALLED
+from kubeproof.conformance.manifests.model.causes import Cause, Reason
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload
+from kubeproof.conformance.manifests.model.events import INSTALLED
+from kubeproof.conformance.manifests.model.properties import SINGLE_REPLICA, WITH_CAUSES, PropertyChecker
+from kubeproof.conformance.manifests.model.state import (
+    AVAILABLE,
+    COMPLETED,
+    NOWHERE,
+    Due,
+    PodChange,
+    Promise,
+    State,
+    change_phase,
+)
+from kubeproof.conformance.manifests.model.steps.disrupting import generate_event_moves
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import Target
-from kubeproof.conformance.manifests.properties import SINGLE_REPLICA, WITH_CAUSES, PropertyChecker
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.bounds import Bounds, Surroundings, derive_bounds
 from kubeproof.conformance.manifests.search.placements import Counts, Installation, find_installation
 from kubeproof.conformance.manifests.search.replicas import Names, create_generation, create_pods
 from kubeproof.conformance.manifests.search.sharing import reads_scale
 from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.manifests.state import AVAILABLE, COMPLETED, NOWHERE, Due, PodChange, Promise, State, change_phase
-from kubeproof.conformance.manifests.steps.disrupting import generate_event_moves
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 REPLICAS_MIN = 6

@@ -14,16 +14,16 @@ from contextlib import suppress
 from itertools import chain, product
 from math import prod
 
-from kubeproof.conformance.manifests.effort import Effort, Exhausted
-from kubeproof.conformance.manifests.events import FAULTS
+from kubeproof.conformance.manifests.model.events import FAULTS
+from kubeproof.conformance.manifests.model.state import State
+from kubeproof.conformance.manifests.model.world.crowding import NeedsNodes
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import Target, Violation, get_target
+from kubeproof.conformance.manifests.planning.effort import Effort, Exhausted
 from kubeproof.conformance.manifests.search.evaluation import EVALUATION_EFFORT, Evaluator
 from kubeproof.conformance.manifests.search.observation import Observation, can_read_merged_views, merge_views
 from kubeproof.conformance.manifests.search.search import Search
-from kubeproof.conformance.manifests.state import State
-from kubeproof.conformance.manifests.world.crowding import NeedsNodes
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from itertools import product
 
-from kubeproof.conformance.manifests.cluster.api import RESOURCES
-from kubeproof.conformance.manifests.detail import WHOLE_SYNCS
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.cluster.api import RESOURCES
+from kubeproof.conformance.manifests.model.detail import WHOLE_SYNCS
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.search.tally import Tally
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 
 AVAILABLE, READY, ALL = "availableReplicas", "readyReplicas", "replicas"

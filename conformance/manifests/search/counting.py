@@ -13,15 +13,15 @@ from itertools import islice, product
 from math import prod
 from operator import ge
 
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import Target, get_target
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.bounds import Bounds
 from kubeproof.conformance.manifests.search.cases import Case, Cases, only_counts
 from kubeproof.conformance.manifests.search.census import Census, take_census
 from kubeproof.conformance.manifests.search.counters import can_bound_counters, reads_only_counters
 from kubeproof.conformance.manifests.search.observation import can_read_merged_views, merge_views
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.growth import survives_more_pods

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
-from kubeproof.conformance.manifests.detail import (
+from kubeproof.conformance.manifests.model.detail import (
     EARLY_JOBS,
     STALE_BUDGETS,
     Detail,
@@ -17,6 +17,8 @@ from kubeproof.conformance.manifests.detail import (
     find_detail,
     tells_nodes_apart,
 )
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.search.blind_spots import find_blind_spot, find_omission, list_unchanged_fields
 from kubeproof.conformance.manifests.search.cases import only_counts
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, examine, merge_examinations, sample
@@ -25,8 +27,6 @@ from kubeproof.conformance.manifests.search.places import counts_places
 from kubeproof.conformance.manifests.search.pod_counts import holds_for_all_counts
 from kubeproof.conformance.manifests.search.ready_bounds import restrict_to_ready_pods
 from kubeproof.conformance.manifests.simplifications import UNCHANGED_TEMPLATE
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

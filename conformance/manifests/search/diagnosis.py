@@ -9,16 +9,16 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from kubeproof.conformance.manifests.causes import Cause, Reason
-from kubeproof.conformance.manifests.cluster import webhooks
-from kubeproof.conformance.manifests.cluster.api import Api
-from kubeproof.conformance.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.manifests.cluster.obstacles import (
+from kubeproof.conformance.manifests.model.causes import Cause, Reason
+from kubeproof.conformance.manifests.model.cluster import webhooks
+from kubeproof.conformance.manifests.model.cluster.api import Api
+from kubeproof.conformance.manifests.model.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.model.cluster.obstacles import (
     find_root_user,
     list_failing_probes,
     list_lacking,
 )
-from kubeproof.conformance.manifests.state import (
+from kubeproof.conformance.manifests.model.state import (
     AVAILABLE,
     AWAITED,
     COMPLETED,
@@ -33,11 +33,11 @@ from kubeproof.conformance.manifests.state import (
     State,
     change_phase,
 )
-from kubeproof.conformance.manifests.steps.probing import explain_unready, is_follower
-from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling, list_created
-from kubeproof.conformance.manifests.steps.running import list_attaching_nodes
-from kubeproof.conformance.manifests.world.templates import Template
-from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.manifests.model.steps.probing import explain_unready, is_follower
+from kubeproof.conformance.manifests.model.steps.reconciling import Pods, Reconciling, list_created
+from kubeproof.conformance.manifests.model.steps.running import list_attaching_nodes
+from kubeproof.conformance.manifests.model.world.templates import Template
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 

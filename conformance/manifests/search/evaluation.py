@@ -11,12 +11,12 @@ from collections.abc import Hashable, Sequence
 from functools import lru_cache, partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.manifests.cluster.api import RESOURCES
+from kubeproof.conformance.manifests.model.cluster.api import RESOURCES
+from kubeproof.conformance.manifests.model.state import AVAILABLE, AWAITED, DEAD, PHASE, READY, TEMPLATE, UNREADY, State
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.world.world import World, is_subject
 from kubeproof.conformance.manifests.outcomes import Violation
 from kubeproof.conformance.manifests.search.observation import OF_WORKLOADS, Observation
-from kubeproof.conformance.manifests.state import AVAILABLE, AWAITED, DEAD, PHASE, READY, TEMPLATE, UNREADY, State
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.world.world import World, is_subject
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.listings import (
     depends_on_order,

@@ -6,7 +6,7 @@ An over-approximation has more behaviours than the cluster, so it can only prove
 1. Counting arguments (`census`, `counting`, `places`), separate searches (`sharing`, `combining`), or a search in which
    similar nodes are *merged*. All over-approximate.
 2. A search on the real nodes. If other groups compete for capacity, it is *widened* by the placements that they could force.
-   It omits most empty nodes of a large cluster (`world/topology.py`), and is repeated with them if it finds a violation.
+   It omits most empty nodes of a large cluster (`model/world/topology.py`), and is repeated with them if it finds a violation.
 3. If that widening made a difference, a search of the group *alone*.
 
 When a search exceeds its effort, walks look for the remaining suspects. `tasks` calls `examine` for each task.
@@ -20,26 +20,26 @@ from dataclasses import dataclass, replace
 from math import inf
 from time import process_time
 
-from kubeproof.conformance.manifests.causes import decode_cause
-from kubeproof.conformance.manifests.cluster.workloads import REPLICAS_MAX, ROLLING
-from kubeproof.conformance.manifests.counterexamples import build_counterexample
-from kubeproof.conformance.manifests.effort import Effort, Exhausted
-from kubeproof.conformance.manifests.losses import list_losses
+from kubeproof.conformance.manifests.model.causes import decode_cause
+from kubeproof.conformance.manifests.model.cluster.workloads import REPLICAS_MAX, ROLLING
+from kubeproof.conformance.manifests.model.losses import list_losses
+from kubeproof.conformance.manifests.model.properties import OUTAGES, SINGLE_REPLICA, WITH_CAUSES, list_applicable
+from kubeproof.conformance.manifests.model.state import Promise
+from kubeproof.conformance.manifests.model.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
+from kubeproof.conformance.manifests.model.world.topology import NeedsSpares
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope, World, is_subject
 from kubeproof.conformance.manifests.outcomes import Counterexample, Loss, Target
-from kubeproof.conformance.manifests.properties import OUTAGES, SINGLE_REPLICA, WITH_CAUSES, list_applicable
+from kubeproof.conformance.manifests.planning.effort import Effort, Exhausted
 from kubeproof.conformance.manifests.search.census import Census, find_census, has_many_pods
 from kubeproof.conformance.manifests.search.combining import combine, split_scope
+from kubeproof.conformance.manifests.search.counterexamples import build_counterexample
 from kubeproof.conformance.manifests.search.counting import start_counting
 from kubeproof.conformance.manifests.search.places import find_bad_placements
 from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings, NeedsAllNodes, Search
 from kubeproof.conformance.manifests.search.sharing import Sharing, find_outages_with_jobs, find_sharing
 from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.manifests.state import Promise
-from kubeproof.conformance.manifests.world.crowding import Doubts, Mode, NeedsDepth, NeedsNodes
-from kubeproof.conformance.manifests.world.topology import NeedsSpares
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope, World, is_subject
 from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.invariants.offences import is_surpassed

@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 
+from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.search.observation import SUFFIX_LENGTH
 from kubeproof.conformance.manifests.simplifications import GENERATED_NAMES
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.listings import may_list
 from kubeproof.conformance.systems.kubernetes.invariants.reads import COMPUTED, EQUALITIES, EXTENDED, Reads, find_reads

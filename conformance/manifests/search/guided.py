@@ -8,10 +8,10 @@ from copy import copy
 from functools import partial
 from itertools import islice, tee
 
+from kubeproof.conformance.manifests.model.state import AVAILABLE, PHASE, Move, PodChange, State
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.manifests.search.scaling import Layout, Waypoint, search_scaling
 from kubeproof.conformance.manifests.search.walkers import PATIENT, Directed, Sources, Walker, list_directed
-from kubeproof.conformance.manifests.state import AVAILABLE, PHASE, Move, PodChange, State
-from kubeproof.conformance.manifests.world.world import World
 
 REPLICA_SETS = "replicaset-controller"
 

@@ -3,7 +3,7 @@
 In a state, pods are anonymous numbers. `Narration` follows a path move by move, names each new pod (`web-1`, `web-2`), and
 decides which of several equal pods a change refers to. It also explains why a pod is pending or an eviction is rejected, and
 computes the key by which a replay recognizes a step. `counterexamples` drives it; the sentences come later, from
-`incidents/narratives.py`.
+`explanations/narratives.py`.
 """
 
 from __future__ import annotations
@@ -13,18 +13,9 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 from zlib import crc32
 
-from kubeproof.conformance.manifests.cluster.capacity import ZONE
-from kubeproof.conformance.manifests.cluster.obstacles import Obstacle, find_failing_probe
-from kubeproof.conformance.manifests.outcomes import (
-    NodePhase,
-    NodeView,
-    Placement,
-    PodPhase,
-    PodView,
-    Step,
-    Write,
-)
-from kubeproof.conformance.manifests.state import (
+from kubeproof.conformance.manifests.model.cluster.capacity import ZONE
+from kubeproof.conformance.manifests.model.cluster.obstacles import Obstacle, find_failing_probe
+from kubeproof.conformance.manifests.model.state import (
     AWAITED,
     COMPLETED,
     DEAD,
@@ -39,12 +30,21 @@ from kubeproof.conformance.manifests.state import (
     PodChange,
     State,
 )
-from kubeproof.conformance.manifests.steps.placing import compute_outlook
-from kubeproof.conformance.manifests.steps.probing import explain_unready
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.steps.running import is_attached_elsewhere
-from kubeproof.conformance.manifests.steps.starting import NamedPod
-from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
+from kubeproof.conformance.manifests.model.steps.probing import explain_unready
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.steps.running import is_attached_elsewhere
+from kubeproof.conformance.manifests.model.steps.starting import NamedPod
+from kubeproof.conformance.manifests.model.world.world import World
+from kubeproof.conformance.manifests.outcomes import (
+    NodePhase,
+    NodeView,
+    Placement,
+    PodPhase,
+    PodView,
+    Step,
+    Write,
+)
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 POD_PHASES: tuple[PodPhase, ...] = (

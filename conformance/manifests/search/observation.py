@@ -11,9 +11,9 @@ from collections import ChainMap
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from kubeproof.conformance.manifests.cluster.api import RESOURCES, encode_budget_status
-from kubeproof.conformance.manifests.events import applies_change
-from kubeproof.conformance.manifests.state import (
+from kubeproof.conformance.manifests.model.cluster.api import RESOURCES, encode_budget_status
+from kubeproof.conformance.manifests.model.events import applies_change
+from kubeproof.conformance.manifests.model.state import (
     AVAILABLE,
     DEAD,
     LONG_AGO,
@@ -25,11 +25,11 @@ from kubeproof.conformance.manifests.state import (
     State,
     StoredBudget,
 )
-from kubeproof.conformance.manifests.steps.reconciling import Pods, Reconciling
-from kubeproof.conformance.manifests.world.budgets import encode_counters
-from kubeproof.conformance.manifests.world.pod_statuses import INVENTED
-from kubeproof.conformance.manifests.world.templates import GRACE_S
-from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.manifests.model.steps.reconciling import Pods, Reconciling
+from kubeproof.conformance.manifests.model.world.budgets import encode_counters
+from kubeproof.conformance.manifests.model.world.pod_statuses import INVENTED
+from kubeproof.conformance.manifests.model.world.templates import GRACE_S
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_as_written
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View

@@ -1,8 +1,9 @@
 """Finds out what a violation takes: an ordinary order of steps, or a component that is slow.
 
 The shortest counterexample omits every step that it can do without, so it often overtakes a controller for no reason. It is then
-replaced by one in an ordinary order (`steps/overtaking.py`). If there is none, each overtaken component in turn is the only one
-that may be slow, so that the result blames no other. None of these searches lets a status write fail (`steps/skipping.py`).
+replaced by one in an ordinary order (`model/steps/overtaking.py`). If there is none, each overtaken component in turn is the only
+one that may be slow, so that the result blames no other. None of these searches lets a status write fail
+(`model/steps/skipping.py`).
 """
 
 from __future__ import annotations
@@ -10,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
+from kubeproof.conformance.manifests.model.steps.overtaking import PROMPT
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.outcomes import Counterexample, Target
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, merge_examinations, seek
-from kubeproof.conformance.manifests.steps.overtaking import PROMPT
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref

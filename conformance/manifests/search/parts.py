@@ -12,15 +12,15 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.effort import Effort
+from kubeproof.conformance.manifests.model.state import DRAINING, UPGRADING, State
+from kubeproof.conformance.manifests.model.steps.evicting import DRAIN
+from kubeproof.conformance.manifests.model.world.crowding import NeedsNodes
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import Target, Violation, get_target
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.search import LIVELOCK, Search
 from kubeproof.conformance.manifests.search.shapes import list_refs
-from kubeproof.conformance.manifests.state import DRAINING, UPGRADING, State
-from kubeproof.conformance.manifests.steps.evicting import DRAIN
-from kubeproof.conformance.manifests.world.crowding import NeedsNodes
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 

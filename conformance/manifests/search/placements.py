@@ -13,15 +13,15 @@ from functools import cache, cached_property, partial
 from itertools import accumulate
 from math import inf
 
-from kubeproof.conformance.manifests.cluster.workloads import Workload
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import INSTALLED
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload
+from kubeproof.conformance.manifests.model.events import INSTALLED
+from kubeproof.conformance.manifests.model.state import NOWHERE, STARTING, UP, Host, Memo, State, change_phase
+from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
+from kubeproof.conformance.manifests.model.world.world import Scope, World
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.replicas import Names, create_pods
 from kubeproof.conformance.manifests.search.repulsion import count_most_on_node, weigh_repulsion
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.manifests.state import NOWHERE, STARTING, UP, Host, Memo, State, change_phase
-from kubeproof.conformance.manifests.steps.placing import compute_outlook
-from kubeproof.conformance.manifests.world.world import Scope, World
 
 PLACEMENTS_MAX = 5_000
 """After this many placements for each workload the search stops, and assumes that any placement is reachable."""

@@ -7,16 +7,16 @@ there they go wherever the hard rules and the volumes allow. If a branch gets al
 
 from __future__ import annotations
 
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.state import Memo
+from kubeproof.conformance.manifests.model.world.world import Scope, World
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.bounds import Bounds
 from kubeproof.conformance.manifests.search.cases import Cases, only_counts
 from kubeproof.conformance.manifests.search.census import take_census
 from kubeproof.conformance.manifests.search.placements import PLACEMENTS_MAX, Counts, Installation, Placement, increment
 from kubeproof.conformance.manifests.search.replicas import Names
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.manifests.state import Memo
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.growth import survives_more_pods

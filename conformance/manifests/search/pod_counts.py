@@ -9,11 +9,11 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
-from kubeproof.conformance.manifests.cluster.workloads import get_pod_template
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.cluster.workloads import get_pod_template
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.world.world import Scope
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.census import take_census
-from kubeproof.conformance.manifests.world.world import Scope
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 
-from kubeproof.conformance.manifests.cluster.workloads import Workload
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import parse_event
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload
+from kubeproof.conformance.manifests.model.events import parse_event
+from kubeproof.conformance.manifests.model.world.traits import ALL
+from kubeproof.conformance.manifests.model.world.world import Cluster, Scope
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search.counting import Counting, start_counting
 from kubeproof.conformance.manifests.search.deciding import list_scopes
-from kubeproof.conformance.manifests.world.traits import ALL
-from kubeproof.conformance.manifests.world.world import Cluster, Scope
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.events import Version
-from kubeproof.conformance.manifests.state import NOWHERE, State
-from kubeproof.conformance.manifests.steps.placing import compute_outlook
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.manifests.model.events import Version
+from kubeproof.conformance.manifests.model.state import NOWHERE, State
+from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of

@@ -15,8 +15,8 @@ from heapq import heappop, heappush
 from itertools import product
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.world.world import Scope
+from kubeproof.conformance.manifests.model.world.world import Scope
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.impl.controllers.rollout import Rollout
 
 APPLY, SCALE_UP, SCALE_DOWN, CORRECT = "apply", "scale_up", "scale_down", "correct"
@@ -226,7 +226,7 @@ class ScalingSearch:
                 self._add(Point(after, old_floor, new_floor, max(point.new_peak, size)), point, read)
 
     def _generate_events(self, layout: Layout) -> Iterator[Layout]:
-        """Yield what the user and the autoscaler can do, as in steps/disrupting.py."""
+        """Yield what the user and the autoscaler can do, as in model/steps/disrupting.py."""
         if APPLY in layout.agenda:
             target = self._written or layout.target
             correction = {CORRECT} if target.replicas > self._targets[-1].replicas else set()

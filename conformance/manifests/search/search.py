@@ -17,9 +17,15 @@ from functools import cached_property
 from itertools import product
 from random import Random
 
-from kubeproof.conformance.manifests.effort import Exhausted
+from kubeproof.conformance.manifests.model.properties import PropertyChecker
+from kubeproof.conformance.manifests.model.state import Move, Promise, State
+from kubeproof.conformance.manifests.model.steps.detailed_moves import DetailedMoves
+from kubeproof.conformance.manifests.model.steps.moves import Moves
+from kubeproof.conformance.manifests.model.steps.reconciling import Reconciling
+from kubeproof.conformance.manifests.model.steps.starting import build_initial_state
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.manifests.outcomes import Target, Violation, get_target
-from kubeproof.conformance.manifests.properties import PropertyChecker
+from kubeproof.conformance.manifests.planning.effort import Exhausted
 from kubeproof.conformance.manifests.search.guided import list_guided
 from kubeproof.conformance.manifests.search.walkers import (
     FORGETFUL,
@@ -31,12 +37,6 @@ from kubeproof.conformance.manifests.search.walkers import (
     Witness,
     list_directed,
 )
-from kubeproof.conformance.manifests.state import Move, Promise, State
-from kubeproof.conformance.manifests.steps.detailed_moves import DetailedMoves
-from kubeproof.conformance.manifests.steps.moves import Moves
-from kubeproof.conformance.manifests.steps.reconciling import Reconciling
-from kubeproof.conformance.manifests.steps.starting import build_initial_state
-from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 LIVELOCK: Target = "comes_to_rest", None

@@ -11,14 +11,14 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kubeproof.conformance.manifests.cluster.groups import DISKS, GENERATED, Group, list_claims
-from kubeproof.conformance.manifests.cluster.workloads import Workload
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import INSTALLED, Version
+from kubeproof.conformance.manifests.model.cluster.groups import DISKS, GENERATED, Group, list_claims
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload
+from kubeproof.conformance.manifests.model.events import INSTALLED, Version
+from kubeproof.conformance.manifests.model.world.templates import Template
+from kubeproof.conformance.manifests.model.world.topology import iter_strings
+from kubeproof.conformance.manifests.model.world.world import Scope, World
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.search.replicas import create_pods
-from kubeproof.conformance.manifests.world.templates import Template
-from kubeproof.conformance.manifests.world.topology import iter_strings
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.scheduler.framework import PodInfo

@@ -10,17 +10,17 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.manifests.causes import Cause, Reason
-from kubeproof.conformance.manifests.detail import runs_with_event
-from kubeproof.conformance.manifests.effort import Effort, Exhausted
+from kubeproof.conformance.manifests.model.causes import Cause, Reason
+from kubeproof.conformance.manifests.model.detail import runs_with_event
+from kubeproof.conformance.manifests.model.state import AVAILABLE, COMPLETED, PHASE
+from kubeproof.conformance.manifests.model.world.crowding import NeedsDepth
+from kubeproof.conformance.manifests.model.world.traits import Reductions
+from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import Target, get_target
+from kubeproof.conformance.manifests.planning.effort import Effort, Exhausted
 from kubeproof.conformance.manifests.search.parts import Summary, count_ready, search_part
 from kubeproof.conformance.manifests.search.search import Search
 from kubeproof.conformance.manifests.search.shapes import describe_shape
-from kubeproof.conformance.manifests.state import AVAILABLE, COMPLETED, PHASE
-from kubeproof.conformance.manifests.world.crowding import NeedsDepth
-from kubeproof.conformance.manifests.world.traits import Reductions
-from kubeproof.conformance.manifests.world.world import Scope, World
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 
 

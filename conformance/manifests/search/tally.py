@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.sizes import count_replaced
+from kubeproof.conformance.manifests.planning.sizes import count_replaced
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.impl.controllers.rollout import Rollout
 

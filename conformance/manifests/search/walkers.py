@@ -13,9 +13,9 @@ from itertools import islice
 from random import Random
 from typing import NamedTuple, Protocol
 
-from kubeproof.conformance.manifests.cluster.workloads import Workload
-from kubeproof.conformance.manifests.state import AVAILABLE, PHASE, READY, UP, Move, PodChange
-from kubeproof.conformance.manifests.world.world import World
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload
+from kubeproof.conformance.manifests.model.state import AVAILABLE, PHASE, READY, UP, Move, PodChange
+from kubeproof.conformance.manifests.model.world.world import World
 
 Sources = Sequence[tuple[str, Iterable[Move]]]
 """The moves of a state by the kind of their actor."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.manifests.cluster.api import Api
+from kubeproof.conformance.manifests.model.cluster.api import Api
 from kubeproof.conformance.outages.bounds.slowness import translate_slowness
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.plane import Plane

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.manifests.world.topology import iter_strings
+from kubeproof.conformance.manifests.model.world.topology import iter_strings
 from kubeproof.conformance.outages.inputs.description import Description
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.readers.facts import MACHINE_ZONES, Facts

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.manifests.left_out import describe, find_unaccepted
+from kubeproof.conformance.manifests.model.properties import PROPERTIES
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.properties import PROPERTIES
-from kubeproof.conformance.manifests.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
+from kubeproof.conformance.manifests.reading.left_out import describe, find_unaccepted
+from kubeproof.conformance.manifests.reading.reading import Inputs, NoWorkload, OnlyLeftOut, read_inputs
 from kubeproof.conformance.outages.inputs import service_addresses
 from kubeproof.conformance.outages.inputs.clients import CLIENTS
 from kubeproof.conformance.outages.inputs.description import Description

@@ -10,11 +10,11 @@ import re
 from collections import Counter
 from collections.abc import Collection
 
-from kubeproof.conformance.manifests.cluster.capacity import take_largest
-from kubeproof.conformance.manifests.cluster.groups import DISKS, list_claims
-from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.manifests.world.topology import iter_strings
-from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.manifests.model.cluster.capacity import take_largest
+from kubeproof.conformance.manifests.model.cluster.groups import DISKS, list_claims
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.model.world.topology import iter_strings
+from kubeproof.conformance.manifests.model.world.world import Cluster
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.controllers.node_taints import UNREACHABLE
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of

@@ -17,16 +17,16 @@ from dataclasses import replace
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.manifests.caveats import POD_FIELDS
-from kubeproof.conformance.manifests.cluster.groups import list_claims
-from kubeproof.conformance.manifests.cluster.stoppages import is_down
-from kubeproof.conformance.manifests.cluster.workloads import Workload, get_pod_template
-from kubeproof.conformance.manifests.detail import tells_nodes_apart
-from kubeproof.conformance.manifests.events import PARTS_MAX, parse_event
+from kubeproof.conformance.manifests.model.cluster.groups import list_claims
+from kubeproof.conformance.manifests.model.cluster.stoppages import is_down
+from kubeproof.conformance.manifests.model.cluster.workloads import Workload, get_pod_template
+from kubeproof.conformance.manifests.model.detail import tells_nodes_apart
+from kubeproof.conformance.manifests.model.events import PARTS_MAX, parse_event
+from kubeproof.conformance.manifests.model.world.topology import iter_strings
+from kubeproof.conformance.manifests.model.world.world import Cluster
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.world.topology import iter_strings
-from kubeproof.conformance.manifests.world.world import Cluster
+from kubeproof.conformance.manifests.results.caveats import POD_FIELDS
 from kubeproof.conformance.outages.inputs.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
 from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -181,7 +181,7 @@ class Workloads:
         """Forget the searches that have used up their effort, and raise it. Return whether any may be repeated now."""
         if not (self._exhausted and self._limits.ask_for_more()):
             return False
-        from kubeproof.conformance.manifests.rounds import raise_effort
+        from kubeproof.conformance.manifests.planning.rounds import raise_effort
 
         self._placements = {key: placement for key, placement in self._placements.items() if key[1] not in self._exhausted}
         self._outcomes = {loss: outcome for loss, outcome in self._outcomes.items() if loss not in self._exhausted}
@@ -194,7 +194,7 @@ class Workloads:
         return Workloads(replace(self.problem, objects=objects), self._limits)
 
     def _explore(self, problem: Problem, loss: Loss, only: Collection[Ref] = ()) -> Outcome:
-        from kubeproof.conformance.manifests.explorer import Explorer  # Most losses need no search.
+        from kubeproof.conformance.manifests.planning.explorer import Explorer  # Most losses need no search.
 
         if loss.event.count("+") >= PARTS_MAX:
             return Outcome(loss.event, gaps=(Gap(GapKind.LIMIT, "too many nodes fail one by one", limit=Limit.SIZE),))

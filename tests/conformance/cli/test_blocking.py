@@ -15,9 +15,9 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder  
 from tests.conformance.cli.test_repositories import annotated_places, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import MOUNTS_CLAIM, SETTINGS, USES_SETTINGS, claim
-from tests.conformance.manifests.test_changing import plain, service, web
-from tests.conformance.manifests.test_fields import GATED, change, grant, ingress, mount, route
-from tests.conformance.manifests.test_gateways import attach
+from tests.conformance.manifests.reading.test_changing import plain, service, web
+from tests.conformance.manifests.review.test_fields import GATED, change, grant, ingress, mount, route
+from tests.conformance.manifests.review.test_gateways import attach
 from tests.conformance.run.test_details import validate
 from tests.conformance.systems.kubernetes.inputs.applying.test_deployers import make_job
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubeproof.conformance.manifests import tasks
-from kubeproof.conformance.manifests.effort import GRACE, Effort
-from kubeproof.conformance.manifests.incidents import suggestions
+from kubeproof.conformance.manifests.explanations import suggestions
+from kubeproof.conformance.manifests.planning import tasks
+from kubeproof.conformance.manifests.planning.effort import GRACE, Effort
+from kubeproof.conformance.manifests.planning.rounds import GROWTH, THOROUGH
 from kubeproof.conformance.manifests.repairs.workspace import Workspace
-from kubeproof.conformance.manifests.rounds import GROWTH, THOROUGH
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, examine
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.workers.executor import WorkerLost

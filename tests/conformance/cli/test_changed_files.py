@@ -24,7 +24,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, verify  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import SINGLE, needs_helm, write
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_reading import BOTH
+from tests.conformance.manifests.reading.test_reading import BOTH
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     make,
     make_application,

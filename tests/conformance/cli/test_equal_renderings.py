@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import yaml
 
-from kubeproof.conformance.manifests import explorer
+from kubeproof.conformance.manifests.planning import explorer
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write

@@ -7,13 +7,13 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.planning.explorer import Explorer
 from tests.conformance.cli.test_invariants import dump
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, verify  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_reading import BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application
 from tests.timing import expire_after
 
@@ -185,7 +185,9 @@ def test_the_clock_cannot_hide_a_change_that_no_values_reach(monkeypatch):
     values = {"web/values.yaml": "{replicas: 1, budget: {}, ports: [{port: 80}]}"}
     commit(CHART | values | {helper: PORTS, "web/templates/ports.yaml": SETTINGS})
     write({helper: PORTS.replace("udp:", "quic:"), "web/Chart.yaml": CHART["web/Chart.yaml"].replace("1.0.0", "1.0.1")})
-    monkeypatch.setattr("kubeproof.conformance.manifests.unreached.render_chart", lambda *_: expire_after(checks=0).check())
+    monkeypatch.setattr(
+        "kubeproof.conformance.manifests.pull_requests.unreached.render_chart", lambda *_: expire_after(checks=0).check()
+    )
     code, result = compare()
     assert (code, "time limit" in result["message"]) == (2, True)
 

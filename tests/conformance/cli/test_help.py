@@ -38,8 +38,9 @@ CATALOGUES = """
     systems.etcd.histories.judge:SUBJECTS systems.etcd.members:LACKING systems.etcd.simulation.simulate:LACKING
     systems.etcd.simulation.simulate:ALWAYS_CHECKED systems.raft.interaction.runner:PROPERTIES systems.raft.trace:PROPERTIES
     systems.raft.simulation.registry:BUGS K.logs.facts.properties:PROPERTIES K.logs.ordinary:NEEDS K.logs.rules.hazards:TOLERATED
-    manifests.accepted:PSEUDO_PROPERTIES manifests.properties:PROPERTIES manifests.traffic:HAZARDS manifests.wiring:WIRING
-    manifests.risks:FACTS K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
+    manifests.reading.accepted:PSEUDO_PROPERTIES manifests.model.properties:PROPERTIES
+    manifests.review.traffic:HAZARDS manifests.review.wiring:WIRING
+    manifests.review.risks:FACTS K.simulation.broken:NEEDS K.simulation.safety:RULES K.rules.guarantees:ALIASES
 """.replace("K.", "systems.kubernetes.")
 
 

@@ -8,9 +8,9 @@ import pytest
 import yaml
 
 import kubeproof
-from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.model.world.traits import ALL
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess

@@ -14,7 +14,7 @@ import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.configuration import read_project
 from tests import commands
-from tests.conformance.manifests.test_reading import APART, BOTH, WEB, annotated
+from tests.conformance.manifests.reading.test_reading import APART, BOTH, WEB, annotated
 
 STUCK = APART % "kubernetes.io/hostname"
 """With as many nodes as replicas, the first new pod of a rollout fits nowhere."""

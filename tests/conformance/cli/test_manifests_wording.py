@@ -13,11 +13,11 @@ from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.commands.manifests.presenter import ManifestsPresenter
 from kubeproof.conformance.commands.manifests.wording import CLAIMS
 from kubeproof.conformance.manifests.checking import check_applications
-from kubeproof.conformance.manifests.incidents.narratives import narrate_step
+from kubeproof.conformance.manifests.explanations.narratives import narrate_step
+from kubeproof.conformance.manifests.model.properties import PROPERTIES
 from kubeproof.conformance.manifests.outcomes import Placement, Step, Write
-from kubeproof.conformance.manifests.properties import PROPERTIES
+from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.settings import Settings, spell_option
-from kubeproof.conformance.manifests.wiring import WIRING
 from kubeproof.conformance.report.together import diagnose_all, format_plain_text
 from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.repository.application_name
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from tests.commands import run
 from tests.conformance.cli.test_pull_requests import git
-from tests.conformance.manifests.incidents import shops
+from tests.conformance.manifests.explanations import shops
 
 DOCS = Path(__file__).parents[3] / "docs"
 API = str(DOCS / "examples/api.yaml")

@@ -11,7 +11,7 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder  
 from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import SETTINGS, claim
-from tests.conformance.manifests.test_changing import plain, service, web
+from tests.conformance.manifests.reading.test_changing import plain, service, web
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     LIST,
     make_application,

@@ -12,14 +12,14 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.manifests.affected import find_unaffected
+from kubeproof.conformance.manifests.pull_requests.affected import find_unaffected
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_deployed_values
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_repositories import CHART, SINGLE, annotated_places, needs_helm, write
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_reading import APART, BOTH, BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import APART, BOTH, BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     URL,
     make,

@@ -11,7 +11,7 @@ import kubeproof
 from kubeproof.conformance.cli.main import main
 from kubeproof.conformance.envtest.feature_gates import find_supported_values
 from kubeproof.conformance.failover_search.reading import read_cluster
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.releases import choose_release

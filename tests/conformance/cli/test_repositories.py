@@ -20,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import 
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications
 from tests import commands
 from tests.conformance.cli.test_manifests_command import invoke
-from tests.conformance.manifests.test_reading import BOTH, BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import BOTH, BUDGET, WEB
 
 needs_helm = pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
 needs_kustomize = pytest.mark.skipif(not shutil.which("kustomize"), reason="kustomize is not on the PATH")

@@ -9,7 +9,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_reading import WEB
+from tests.conformance.manifests.reading.test_reading import WEB
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make
 
 RULE = """

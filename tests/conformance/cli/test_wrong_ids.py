@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.wrong_ids import COMMAND_LINES, SECTIONS
-from kubeproof.conformance.manifests.events import EVENTS
+from kubeproof.conformance.manifests.model.events import EVENTS
 from kubeproof.conformance.run.failures import PLANNED_EVENTS, find_failure
 from tests.commands import ROOT, run
 

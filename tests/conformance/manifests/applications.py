@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import yaml
 
-from kubeproof.conformance.manifests.explorer import Explorer
-from kubeproof.conformance.manifests.incidents.results import check_manifests
+from kubeproof.conformance.manifests.explanations.results import check_manifests
+from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_changing import plain, web
+from tests.conformance.manifests.reading.test_changing import plain, web
 
 HOOK = "helm.sh/hook"
 WEIGHT = "helm.sh/hook-weight"

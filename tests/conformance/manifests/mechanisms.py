@@ -7,17 +7,17 @@ from typing import Any
 
 import yaml
 
-from kubeproof.conformance.manifests.exploration import explore
-from kubeproof.conformance.manifests.incidents.narratives import describe_ending
-from kubeproof.conformance.manifests.incidents.suggestions import Adviser
+from kubeproof.conformance.manifests.explanations.narratives import describe_ending
+from kubeproof.conformance.manifests.explanations.suggestions import Adviser
 from kubeproof.conformance.manifests.outcomes import Outcome
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.test_events import outcome
+from tests.conformance.manifests.model.test_events import outcome
 
 
 def read(objects: Sequence[Json], **options: Any) -> Problem:

@@ -3,9 +3,9 @@
 import re
 
 from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.model.test_neighbours import make_other_job
 from tests.conformance.manifests.test_alarms import DISRUPTED, PROBE, PROXY, SERVING, make_job, on_exit
 from tests.conformance.manifests.test_containment import FIELDS, write_invariant
-from tests.conformance.manifests.test_neighbours import make_other_job
 from tests.conformance.manifests.test_simplifications import DELETED, MAIN, count
 
 PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"

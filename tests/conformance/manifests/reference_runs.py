@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from random import Random
 
-from kubeproof.conformance.manifests.cluster.api import find_resource
+from kubeproof.conformance.manifests.model.cluster.api import find_resource
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

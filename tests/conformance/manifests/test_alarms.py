@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from kubeproof.conformance.manifests.conclusions import _drop_repeated
-from kubeproof.conformance.manifests.incidents.narratives import describe_delays
+from kubeproof.conformance.manifests.explanations.narratives import describe_delays
 from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.results.conclusions import _drop_repeated
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from tests.commands import run

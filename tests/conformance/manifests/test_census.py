@@ -8,13 +8,17 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.manifests import exploration, rounds
-from kubeproof.conformance.manifests.cluster.capacity import Capacity
-from kubeproof.conformance.manifests.detail import find_detail
-from kubeproof.conformance.manifests.effort import Effort, Exhausted
-from kubeproof.conformance.manifests.events import DEFAULT_EVENTS
-from kubeproof.conformance.manifests.exploration import explore
-from kubeproof.conformance.manifests.plan import REFUTED, Plan
+from kubeproof.conformance.manifests.model.cluster.capacity import Capacity
+from kubeproof.conformance.manifests.model.detail import find_detail
+from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
+from kubeproof.conformance.manifests.model.world.traits import ALL
+from kubeproof.conformance.manifests.model.world.world import Cluster, Scope, World
+from kubeproof.conformance.manifests.planning import exploration, rounds
+from kubeproof.conformance.manifests.planning.effort import Effort, Exhausted
+from kubeproof.conformance.manifests.planning.exploration import explore
+from kubeproof.conformance.manifests.planning.plan import REFUTED, Plan
+from kubeproof.conformance.manifests.planning.starts import resize
+from kubeproof.conformance.manifests.planning.tasks import Examiner
 from kubeproof.conformance.manifests.problem import Change, Problem
 from kubeproof.conformance.manifests.search import census, scaling
 from kubeproof.conformance.manifests.search.bounds import Bounds, CorrectedBounds
@@ -23,18 +27,14 @@ from kubeproof.conformance.manifests.search.places import counts_places, find_ba
 from kubeproof.conformance.manifests.search.ranges import RangeProofs
 from kubeproof.conformance.manifests.search.search import Search
 from kubeproof.conformance.manifests.search.tally import Tally
-from kubeproof.conformance.manifests.starts import resize
-from kubeproof.conformance.manifests.tasks import Examiner
-from kubeproof.conformance.manifests.world.traits import ALL
-from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.objects.references import make_ref
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests import test_bounds
-from tests.conformance.manifests import test_shortcuts as shortcuts
 from tests.conformance.manifests.builders import make_job, prefer, select
-from tests.conformance.manifests.test_shortcuts import OF_A, OF_B, SERVING, SUMS, ZONE_OF_POD, Case, count
+from tests.conformance.manifests.search import test_bounds
+from tests.conformance.manifests.search import test_shortcuts as shortcuts
+from tests.conformance.manifests.search.test_shortcuts import OF_A, OF_B, SERVING, SUMS, ZONE_OF_POD, Case, count
 from tests.sampling import sample
 
 pytestmark = pytest.mark.long

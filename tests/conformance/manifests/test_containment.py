@@ -13,15 +13,15 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.manifests.detail import add_controller_reads, find_detail
-from kubeproof.conformance.manifests.effort import Effort
+from kubeproof.conformance.manifests.model.detail import add_controller_reads, find_detail
+from kubeproof.conformance.manifests.model.state import State
+from kubeproof.conformance.manifests.model.world import world as world_module
+from kubeproof.conformance.manifests.model.world.world import Cluster, Scope, World
+from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search.blind_spots import find_blind_spot
 from kubeproof.conformance.manifests.search.observation import Observation
 from kubeproof.conformance.manifests.search.search import Search
-from kubeproof.conformance.manifests.state import State
-from kubeproof.conformance.manifests.world import world as world_module
-from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

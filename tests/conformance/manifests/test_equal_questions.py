@@ -6,16 +6,16 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.model.world.traits import ALL
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.manifests.search import deciding
 from kubeproof.conformance.manifests.search.orders import Orders
-from kubeproof.conformance.manifests.world.traits import ALL
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.incidents.shops import saved
+from tests.conformance.manifests.explanations.shops import saved
 from tests.conformance.manifests.questions import (
     add_tests_of_presence,
     are_contradictory,

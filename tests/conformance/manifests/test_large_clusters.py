@@ -10,23 +10,23 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.manifests.cluster.api import try_eviction
-from kubeproof.conformance.manifests.cluster.capacity import Capacity, Demand
-from kubeproof.conformance.manifests.cluster.inventory import Inventory
-from kubeproof.conformance.manifests.cluster.label_index import LabelIndex
-from kubeproof.conformance.manifests.effort import Effort
-from kubeproof.conformance.manifests.events import parse_event
-from kubeproof.conformance.manifests.exploration import explore
+from kubeproof.conformance.manifests.model.cluster.api import try_eviction
+from kubeproof.conformance.manifests.model.cluster.capacity import Capacity, Demand
+from kubeproof.conformance.manifests.model.cluster.inventory import Inventory
+from kubeproof.conformance.manifests.model.cluster.label_index import LabelIndex
+from kubeproof.conformance.manifests.model.events import parse_event
+from kubeproof.conformance.manifests.model.state import NOWHERE, PENDING, BudgetStatus, change_phase
+from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
+from kubeproof.conformance.manifests.model.steps.starting import build_initial_state
+from kubeproof.conformance.manifests.model.world.topology import Topology
+from kubeproof.conformance.manifests.model.world.traits import ALL
+from kubeproof.conformance.manifests.model.world.world import Cluster, Scope, World
+from kubeproof.conformance.manifests.planning.effort import Effort
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.manifests.search.deciding import decide_invariants
 from kubeproof.conformance.manifests.search.examination import examine
-from kubeproof.conformance.manifests.state import NOWHERE, PENDING, BudgetStatus, change_phase
-from kubeproof.conformance.manifests.steps.placing import compute_outlook
-from kubeproof.conformance.manifests.steps.starting import build_initial_state
-from kubeproof.conformance.manifests.world.topology import Topology
-from kubeproof.conformance.manifests.world.traits import ALL
-from kubeproof.conformance.manifests.world.world import Cluster, Scope, World
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.selectors import Requirement, Selector

@@ -8,14 +8,14 @@ from itertools import combinations
 import pytest
 
 from kubeproof.conformance.manifests import simplifications as declared
-from kubeproof.conformance.manifests.cluster.images import advance_image
-from kubeproof.conformance.manifests.counterexamples import walk
-from kubeproof.conformance.manifests.exploration import explore
-from kubeproof.conformance.manifests.incidents.narratives import narrate_step
+from kubeproof.conformance.manifests.explanations.narratives import narrate_step
+from kubeproof.conformance.manifests.model.cluster.images import advance_image
+from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.manifests.outcomes import Outcome
+from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
+from kubeproof.conformance.manifests.search.counterexamples import walk
 from kubeproof.conformance.manifests.search.deciding import SEPARATE_MAX
-from kubeproof.conformance.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

@@ -13,8 +13,8 @@ import pytest
 from kubeproof.conformance.commands.failover.remarks import WORST_PLACEMENT
 from kubeproof.conformance.failover_search import control_plane
 from kubeproof.conformance.failover_search.result import Expectations, read_plan
-from kubeproof.conformance.manifests import caveats
-from kubeproof.conformance.manifests.explorer import Explorer
+from kubeproof.conformance.manifests.planning.explorer import Explorer
+from kubeproof.conformance.manifests.results import caveats
 from kubeproof.conformance.outages.bounds import bounds as of_bounds
 from kubeproof.conformance.outages.bounds.outages import bound_failure
 from kubeproof.conformance.outages.inputs.description import GivenStep

@@ -32,7 +32,7 @@ from kubeproof.models import catalogue
 from kubeproof.models.end_to_end import EXCEPTIONS
 from tests.conformance.check.screens import format_result
 from tests.conformance.conform.elector.simulated import TIMERS, run_planted
-from tests.conformance.manifests.incidents import shops
+from tests.conformance.manifests.explanations import shops
 from tests.conformance.systems.kubernetes.logs.test_components import klog, saved, wins
 from tests.conformance.systems.kubernetes.logs.test_state import repeat, three
 

@@ -9,8 +9,8 @@ from click.testing import CliRunner
 import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.interactive.page.site import list_settings
-from kubeproof.conformance.manifests.accepted import Acceptance
-from kubeproof.conformance.manifests.events import EVENTS, name_event, parse_event
+from kubeproof.conformance.manifests.model.events import EVENTS, name_event, parse_event
+from kubeproof.conformance.manifests.reading.accepted import Acceptance
 from kubeproof.conformance.outages.inputs import failures as outages
 from kubeproof.conformance.run.failures import (
     FAILURES,

@@ -11,7 +11,7 @@ from tests.conformance.cli.test_changed_files import CHART
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, folder, git  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import SINGLE, needs_helm, write
-from tests.conformance.manifests.test_reading import BOTH, BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import BOTH, BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import OWN, URL, make_remote_release, needs_kustomize
 
 pytestmark = pytest.mark.long

@@ -7,7 +7,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.manifests import failover_hazards
+from kubeproof.conformance.manifests.planning import failover_hazards
 from kubeproof.conformance.outages.advice import hazards as of_table
 from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.run.limits import Limits

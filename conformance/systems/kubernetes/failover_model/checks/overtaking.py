@@ -1,4 +1,4 @@
-"""Tells the ordinary orders of steps from those in which a controller is overtaken, as `manifests/steps/overtaking.py` does.
+"""Tells the ordinary orders of steps from those in which a controller is overtaken, as the model of manifests does.
 
 Controllers react within milliseconds, whereas containers, users and timeouts take seconds. An order is *ordinary* if these timed
 steps happen only while no controller has work, or in a burst of one kind.
@@ -7,7 +7,7 @@ What a fault of the control plane explains is ordinary too, since the user has a
 is late until the first of them acts again. One whose write got no response may wait for longer, and any cache may be stale.
 
 A move may be only the first part of a sync. If later ones do more than its rest before they write a status, a request has failed
-(`manifests/steps/skipping.py`). That is no ordinary order either.
+(`manifests/model/steps/skipping.py`). That is no ordinary order either.
 """
 
 from __future__ import annotations

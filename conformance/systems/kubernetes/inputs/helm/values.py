@@ -1,6 +1,6 @@
 """Discovers the keys that a Helm chart's values can have, and passes extra values to a `helm template` command.
 
-`kubeproof manifests` needs both to suggest a fix as chart values (`manifests/incidents/values.py`). Keys come from
+`kubeproof manifests` needs both to suggest a fix as chart values (`manifests/explanations/values.py`). Keys come from
 `values.yaml`, from `.Values.a.b` in the templates, and from subcharts, whether packed or not. This is best effort: what cannot
 be read just yields no keys.
 """

@@ -2,7 +2,7 @@
 
 A program that lacks a function, a field or some syntax fails on both sides of a pull request, although both may be deployed
 without an error. Nobody can list what later versions will add. So this module lists the opposite: the complaints that show a
-mistake of the input. Only those can be old errors (manifests/old_errors).
+mistake of the input. Only those can be old errors (manifests/pull_requests/old_errors).
 """
 
 from __future__ import annotations

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kubeproof.conformance.manifests.reading import read_inputs
+from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import guess_deployer, is_awaited, read_annotations
@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import Not
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from tests.conformance.cli.test_repositories import CHART, needs_helm, write
-from tests.conformance.manifests.test_reading import BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import BUDGET, WEB
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     SCALE,
     URL,

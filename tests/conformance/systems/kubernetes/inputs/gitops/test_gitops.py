@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.manifests.discovery import discover
+from kubeproof.conformance.manifests.applications.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.substitution import substitute
@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Invali
 from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import satisfies
 from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import Checkout
 from tests.conformance.cli.test_repositories import CHART, needs_helm, write
-from tests.conformance.manifests.test_reading import BUDGET, WEB
+from tests.conformance.manifests.reading.test_reading import BUDGET, WEB
 
 needs_kustomize = pytest.mark.skipif(not (shutil.which("kustomize") or shutil.which("kubectl")), reason="no kustomize")
 URL = "https://example.invalid/team/deploy.git"

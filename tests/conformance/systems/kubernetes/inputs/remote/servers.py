@@ -18,7 +18,7 @@ from threading import Thread
 
 from kubeproof.conformance.record.etcd.server import find_free_ports
 from tests.conformance.cli.test_repositories import CHART
-from tests.conformance.manifests.test_reading import BOTH
+from tests.conformance.manifests.reading.test_reading import BOTH
 from tests.packaging.repositories import commit
 from tests.timing import wait_until
 

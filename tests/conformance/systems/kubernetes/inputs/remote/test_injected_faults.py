@@ -14,7 +14,7 @@ from unittest.mock import patch
 import pytest
 import yaml
 
-from kubeproof.conformance.manifests.incidents import new_outages
+from kubeproof.conformance.manifests.explanations import new_outages
 from kubeproof.conformance.run import kept
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering
 from tests.commands import run
@@ -22,7 +22,7 @@ from tests.conformance.cli.test_blocking import BLOCKING
 from tests.conformance.cli.test_gate_coverage import RECREATE, serve
 from tests.conformance.cli.test_pull_requests import commit, configure
 from tests.conformance.cli.test_repositories import CHART, SINGLE, needs_helm, needs_kustomize, write
-from tests.conformance.manifests.test_reading import BOTH
+from tests.conformance.manifests.reading.test_reading import BOTH
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application, make_kustomization
 from tests.conformance.systems.kubernetes.inputs.remote.servers import Handler
 from tests.conformance.systems.kubernetes.inputs.remote.test_remote_inputs import BASES, make_overlay, make_release

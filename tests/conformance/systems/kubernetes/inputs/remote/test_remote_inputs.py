@@ -12,7 +12,7 @@ import yaml
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.manifests.discovery import discover
+from kubeproof.conformance.manifests.applications.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.result import InvalidInput
@@ -23,8 +23,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Dow
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, git, verify
 from tests.conformance.cli.test_repositories import SINGLE, needs_helm, needs_kustomize, write
+from tests.conformance.manifests.reading.test_reading import BOTH, BUDGET
 from tests.conformance.manifests.repairs.test_repairs import apply_diff
-from tests.conformance.manifests.test_reading import BOTH, BUDGET
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make, make_application, make_kustomization
 from tests.conformance.systems.kubernetes.inputs.remote.servers import PASSWORD, REPLICAS, make_chart, run_registry
 from tests.sampling import sample

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.manifests.discovery import discover
+from kubeproof.conformance.manifests.applications.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore

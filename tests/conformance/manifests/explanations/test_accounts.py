@@ -1,0 +1,98 @@
+"""An acceptance, the deployed version and a loss excuse only their own objects, and what fails is never shown as holding."""
+
+from __future__ import annotations
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.manifests.checking import check_applications
+from kubeproof.conformance.manifests.settings import Settings
+from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.workers.executor import WorkerLost
+from tests.conformance.manifests.explanations.shops import HOST, budget, saved, service, workload
+
+
+@pytest.fixture
+def check(tmp_path):
+    def run(objects, event="drain", **options):
+        return kubeproof.manifests(saved(tmp_path, objects), events=[event], nodes=2, suggestions=False, **options)[0]
+
+    return run
+
+
+def make_stuck(name, namespace="default"):
+    objects = [workload(name, 1), budget(name, minAvailable=1)]
+    return [value | {"metadata": {"name": name, "namespace": namespace}} for value in objects]
+
+
+def list_objects(result):
+    return [[violation["object"] for violation in part] for part in (result.violations, result.accepted_violations)]
+
+
+@pytest.mark.parametrize(
+    ("difference", "verdict"),
+    [
+        ({}, "holds"),
+        ({"object": "deployment/web-2"}, "violated"),
+        ({"object": "statefulset/web"}, "violated"),
+        ({"namespace": "other"}, "violated"),
+        ({"event": "upgrade"}, "violated"),
+        ({"property": "pods_placed"}, "violated"),
+        ({"property": "left_out"}, "violated"),
+    ],
+)
+def test_an_acceptance_must_fit(check, difference, verdict):
+    entry = {"property": "drain_ends", "object": "deployment/web", "reason": "known"} | difference
+    result = check([*make_stuck("web"), workload("web-2")], accept=[entry])
+    assert result.verdict == verdict
+    assert result.properties.get("drain_ends") != "holds"
+
+
+@pytest.mark.parametrize(
+    ("other", "title"), [(make_stuck("cart"), "Deployment cart"), (make_stuck("web", "b"), "Deployment b/web")]
+)
+def test_a_deployed_violation_excuses_no_other_object(check, tmp_path, other, title):
+    deployed = saved(tmp_path, [*make_stuck("web"), other[0]], "old.yaml")
+    result = check([*make_stuck("web"), *other], deployed=deployed, only_new=True)
+    assert list_objects(result) == [[title], ["Deployment web"]]
+
+
+def test_a_forbidden_hazard_is_accepted_for_one_workload(check):
+    entry = {"property": "no_pre_stop", "object": "deployment/web", "reason": "it drains its connections"}
+    result = check([workload(), service(), workload("cart"), service("cart")], "install", forbid=["no_pre_stop"], accept=[entry])
+    assert list_objects(result) == [["Deployment cart"], ["Deployment web"]]
+
+
+@pytest.mark.parametrize(("replicas", "available"), [(1, None), (2, "holds")])
+def test_available_does_not_hold_if_a_single_pod_can_be_down(check, replicas, available):
+    result = check([workload(), service(), workload("cart", replicas, "StatefulSet"), service("cart")], "rollout")
+    assert (result.verdict, result.properties.get("available")) == ("holds", available)
+
+
+def test_an_invariant_is_not_taken_for_the_outage_of_a_single_pod(check):
+    assert check([workload()], invariants={"single_replica": 'objects("pods").size() == 1'}).property == "single_replica"
+
+
+@pytest.mark.parametrize(("cpu", "verdict"), [("1", "holds"), ("3", "violated")])
+def test_a_tied_pod_must_have_fitted_on_its_node(check, cpu, verdict):
+    container = {"name": "main", "image": "shop:1", "resources": {"requests": {"cpu": cpu}}}
+    result = check([workload(replicas=1, nodeSelector={HOST: "nas"}, containers=[container])], node_size="cpu=2")
+    assert result.verdict == verdict
+    assert result.properties.get("pods_placed") != "holds"
+
+
+class LosingExecutor:
+    def map_unordered(self, work, tasks, _check):
+        yield work(tasks[0])
+        raise WorkerLost("a worker was killed")
+
+
+@pytest.mark.parametrize(
+    ("objects", "verdict"), [([workload("a"), *make_stuck("b")], "unknown"), ([*make_stuck("a"), workload("b")], "violated")]
+)
+def test_a_lost_worker_is_a_gap(tmp_path, objects, verdict):
+    settings = Settings(files=[str(saved(tmp_path, objects))], events=["drain"], nodes=2)
+    [result] = check_applications(settings, Limits(), executor=LosingExecutor(), suggest=False)
+    assert (result.verdict, [gap.kind for gap in result.gaps]) == (verdict, [GapKind.FAILED_WORK])
+    assert "holds" not in result.details.properties.values()
