@@ -62,8 +62,8 @@ if TYPE_CHECKING:
     from kubeproof.conformance.library.repository import verify, verify_design
     from kubeproof.conformance.library.served import serve
     from kubeproof.conformance.library.stepping import step, step_model
-    from kubeproof.conformance.run.result import InvalidInput
-    from kubeproof.conformance.run.verdict import Verdict
+    from kubeproof.conformance.run.results.result import InvalidInput
+    from kubeproof.conformance.run.results.verdict import Verdict
     from kubeproof.conformance.systems.kubernetes.model.operator import operator_model
 
 IMPORTED_AT = time.time()
@@ -145,8 +145,8 @@ _DEFINED_IN = {
     **dict.fromkeys(("explore", "explore_all"), "conformance.library.exploring"),
     **dict.fromkeys(("check", "manifests", "prove", "schedule", "simulate"), "conformance.library.functions"),
     **dict.fromkeys(_OF_MODELS, "conformance.explore.system"),
-    "InvalidInput": "conformance.run.result",
-    "Verdict": "conformance.run.verdict",
+    "InvalidInput": "conformance.run.results.result",
+    "Verdict": "conformance.run.results.verdict",
     "operator": "conformance.library.operators",
     **dict.fromkeys(("step", "step_model"), "conformance.library.stepping"),
     "Position": "conformance.interactive.stepper",

@@ -46,7 +46,7 @@ setup(
             "python/*.py",
         ],
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],
-        "kubeproof.conformance.run.details": ["*.schema.json"],
+        "kubeproof.conformance.run.results.details": ["*.schema.json"],
         "kubeproof.conformance.scenarios": ["*/*.yaml"],
         "kubeproof.conformance.systems": ["refinements.toml"],
         "kubeproof.conformance.systems.kubernetes.workload_reduction": ["surveyed.ndjson"],

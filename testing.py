@@ -17,7 +17,7 @@ from kubeproof.conformance.histories import UNKNOWN, Operation
 from kubeproof.conformance.histories.model import KeyValue
 from kubeproof.conformance.library.spec_machine import spec_machine
 from kubeproof.conformance.library.store_requests import KEY_VALUE_REQUEST, REQUEST
-from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
 from kubeproof.conformance.systems.raft.simulation.simulate import simulate
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.store import Server, StoreError

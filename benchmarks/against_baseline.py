@@ -25,7 +25,7 @@ from statistics import median
 from tempfile import TemporaryDirectory, mkdtemp
 from typing import NamedTuple
 
-from kubeproof.conformance.run.kept import SWITCH
+from kubeproof.conformance.run.disk.kept import SWITCH
 
 ROOT = Path(__file__).resolve().parents[1]
 RSS_BYTES = 1 if sys.platform == "darwin" else 1024

@@ -25,8 +25,8 @@ from typing import NamedTuple
 from benchmarks.against_baseline import unpack_commit, wait_for_usage
 from benchmarks.provenance import print_provenance
 from kubeproof.conformance.proofs.design_refutations import list_refuted
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
 from kubeproof.conformance.scenarios.designs import explore_design_file
 from kubeproof.conformance.scenarios.own_design import import_design
 from kubeproof.impl.release import DEFAULT_RELEASE

@@ -19,8 +19,8 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.check.check import check_file
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.verdict import Verdict
 
 SHIPPED = Path(__file__).parents[1] / "traces" / "real" / "etcd"
 LINES = 150

@@ -11,9 +11,9 @@ import sys
 from collections.abc import Callable
 from typing import NoReturn
 
-from kubeproof.conformance.run.interruption import interrupt_on_signals
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
 
 
 def run_and_exit(main: Callable[[], int | None]) -> NoReturn:

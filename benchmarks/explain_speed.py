@@ -15,8 +15,8 @@ from pathlib import Path
 from unittest.mock import patch
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader

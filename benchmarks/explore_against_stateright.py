@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from benchmarks.provenance import print_provenance
-from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
 
 ROUNDS = 3
 TERM_MAX = 2

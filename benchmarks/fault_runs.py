@@ -32,7 +32,7 @@ from typing import NamedTuple
 import kubeproof
 from kubeproof.conformance.library.outcomes import Checked
 from kubeproof.conformance.raft_instrumentation import RECORDERS
-from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
 
 COMPILERS = {"hashicorp-raft": "go", "tikv-raft": "cargo", "openraft": "cargo"}
 NODE = re.compile(r'"node":"?(\w+)')

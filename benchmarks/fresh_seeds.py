@@ -13,7 +13,7 @@ import time
 from collections import Counter
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.plan import TOPOLOGIES, Plan, make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import FAULTS_S, run_into
 from kubeproof.impl.control_plane.faults import FAULTS

@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 import yaml
 
 from benchmarks.against_baseline import Usage, wait_for_usage
-from kubeproof.conformance.run.kept import SWITCH
+from kubeproof.conformance.run.disk.kept import SWITCH
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 

@@ -22,7 +22,7 @@ from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import draw_run
 from kubeproof.conformance.nodes.member import Member, advance_member
 from kubeproof.conformance.nodes.node import CAMPAIGN, RESTART, Answer, Event, Sent
-from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.process.collector import throttle_collector
 
 RATIO_MAX = 0.5
 MEMBERS = 3

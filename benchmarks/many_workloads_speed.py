@@ -23,7 +23,7 @@ import yaml
 from benchmarks.against_baseline import Usage, wait_for_usage
 from benchmarks.autoscaled_speed import FIRST
 from benchmarks.invariants_speed import VERDICTS, measure
-from kubeproof.conformance.run.kept import SWITCH
+from kubeproof.conformance.run.disk.kept import SWITCH
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from tests.conformance.manifests import builders as b
 

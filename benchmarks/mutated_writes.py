@@ -32,9 +32,9 @@ from unittest.mock import patch
 import msgspec
 
 from kubeproof.conformance.check import check_file, check_merged
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.conformance.systems.kubernetes.write_validation import engine

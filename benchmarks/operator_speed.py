@@ -28,8 +28,8 @@ from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.result import check_operator
 from kubeproof.conformance.operators.tester import Task, Tester
-from kubeproof.conformance.run.details.campaign import CampaignDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.results.details.campaign import CampaignDetails
 from kubeproof.conformance.workers.processes import Processes
 
 SPIN = "import os\nparent = os.getppid()\nwhile os.getppid() == parent: pass"

@@ -13,10 +13,10 @@ import time
 
 from msgspec import structs
 
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.scenarios.scenario import Scenario, load

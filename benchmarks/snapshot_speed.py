@@ -20,8 +20,8 @@ import yaml
 
 from benchmarks.explain_speed import AuditedCluster, build_template, write_log
 from kubeproof.conformance.check import check_merged
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.requests import DEPLOYMENTS, Object
 from kubeproof.impl.client.times import timestamp

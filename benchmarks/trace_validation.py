@@ -15,10 +15,10 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.models.election import election

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model
     from kubeproof.conformance.refinement.maps import RefinementMap
-    from kubeproof.conformance.run.format import AnyFormat
+    from kubeproof.conformance.run.reading.format import AnyFormat
     from kubeproof.conformance.validation.several import JointCheck
     from kubeproof.conformance.validation.translation import CheckTranslated
     from kubeproof.impl.bugs import Bug
@@ -29,7 +29,7 @@ class Subject(NamedTuple):
       scenarios.
     - `maps`: the refinement mapping from the model to each specification (`--refines`).
     - `bugs`: modules that declare documented bugs, which scenarios inject.
-    - `formats`: the formats of traces that `kubeproof check` reads (run/format.py).
+    - `formats`: the formats of traces that `kubeproof check` reads (run/reading/format.py).
     - `translations`: by specification, the function that checks these formats against it (`check --spec`).
     - `joint_check`: what replaces these where one reading of a trace serves many specifications.
     - `simulation`: the package whose `simulate` makes random Runs, and whose `remake` repeats one.

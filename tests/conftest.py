@@ -13,7 +13,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from kubeproof.conformance.run import kept
+from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors, only_slow
 from tests.sampling import parse_shard

@@ -18,7 +18,8 @@ from time import monotonic
 from typing import NamedTuple
 from zlib import crc32
 
-from kubeproof.conformance.run import limits, ndjson
+from kubeproof.conformance.run import limits
+from kubeproof.conformance.run.reading import ndjson
 from kubeproof.conformance.systems.kubernetes.inputs import remote
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import kept_renderings
 from kubeproof.conformance.workers.processes import Process

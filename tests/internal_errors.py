@@ -9,7 +9,7 @@ import traceback
 
 import pytest
 
-from kubeproof.conformance.run import internal_errors
+from kubeproof.conformance.run.process import internal_errors
 
 PLANTED = "a planted crash"
 

@@ -9,10 +9,10 @@ from importlib import import_module
 
 from kubeproof import conformance, impl, models
 from kubeproof.conformance.explore.compiled.compiling import interpreter
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.kept import SEARCHING_PARTS
+from kubeproof.conformance.run.disk.kept import SEARCHING_PARTS
+from kubeproof.conformance.run.disk.unfinished import hash_program
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.process.collector import throttle_collector
 from kubeproof.conformance.scenarios.explore import explore
 
 with throttle_collector():

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.details.kinds import KINDS
+from kubeproof.conformance.run.results.details.kinds import KINDS
 
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.systems")

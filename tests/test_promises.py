@@ -7,8 +7,8 @@ import pytest
 from msgspec import structs
 
 from kubeproof.conformance.cli.promises import FILE, read_promises
-from kubeproof.conformance.run import kept
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Releases
+from kubeproof.conformance.run.disk import kept
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Releases
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import type_of

@@ -1,4 +1,4 @@
-"""Only conformance/run/decision.py produces the verdicts `holds`, `violated` and `unknown` (ARCHITECTURE.md, "Rules")."""
+"""Only conformance/run/results/decision.py produces the verdicts `holds`, `violated` and `unknown` (ARCHITECTURE.md, "Rules")."""
 
 import ast
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[1]
-DECISION = ROOT / "conformance/run/decision.py"
+DECISION = ROOT / "conformance/run/results/decision.py"
 DERIVED = {"HOLDS", "VIOLATED", "UNKNOWN"}
 
 
@@ -46,7 +46,7 @@ def test_only_the_decision_produces_verdicts():
     produced = [
         f"{path.relative_to(ROOT)}:{line}"
         for path, source in sources.items()
-        if "run.verdict import" in source and "Verdict" in source
+        if "results.verdict import" in source and "Verdict" in source
         for line in list_produced_verdicts(source)
     ]
     assert not produced, "report an Account, and call decide:\n" + "\n".join(produced)
@@ -62,7 +62,7 @@ def test_only_the_decision_produces_verdicts():
         "Verdict(row.verdict)",
         "Verdict['HOLDS']",
         "make(Verdict.HOLDS) is None",
-        "from kubeproof.conformance.run.verdict import Verdict as V",
+        "from kubeproof.conformance.run.results.verdict import Verdict as V",
     ],
 )
 def test_the_rule_finds_a_produced_verdict(source):

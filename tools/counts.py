@@ -14,9 +14,9 @@ import yaml
 from msgspec import structs
 
 from kubeproof.conformance.explore.compiled.compiling import expect_states
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import load, select_release
 from kubeproof.impl.release import SUPPORTED

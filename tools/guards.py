@@ -10,8 +10,8 @@ from collections import defaultdict
 from kubeproof.conformance.commands.verify import checks, guards
 from kubeproof.conformance.commands.verify.claims import get_subject
 from kubeproof.conformance.commands.verify.selection import read_selection
-from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import throttle_collector
 
 
 def main() -> None:

@@ -15,9 +15,9 @@ from typing import Any, NamedTuple, get_args, get_type_hints
 from msgspec import UNSET, Struct, json, structs
 
 from kubeproof.conformance.report.diagnosis import Diagnosis
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.kinds import KINDS
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.kinds import KINDS
+from kubeproof.conformance.run.results.result import Result
 
 DETAILS = [type_ for types in KINDS.values() for type_ in types]
 

@@ -18,7 +18,7 @@ FOLDER = Path(__file__).parents[1] / "conformance"
 STORED = FOLDER / "systems/raft/trace/run-v1.schema.json"
 STORED_FACTS = FOLDER / "systems/raft/trace/facts-v1.schema.json"
 STORED_NODE = FOLDER / "nodes/node-v1.schema.json"
-STORED_RESULT = FOLDER / "run/details/result-v1.schema.json"
+STORED_RESULT = FOLDER / "run/results/details/result-v1.schema.json"
 _DIALECT = "https://json-schema.org/draft/2020-12/schema"
 _REF = "#/$defs/{name}"
 

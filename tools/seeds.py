@@ -21,8 +21,8 @@ from kubeproof.conformance.commands.verify.selection import list_full_checks
 from kubeproof.conformance.commands.verify.shipped import run_groups
 from kubeproof.conformance.commands.verify.simulations import DIGESTS, hash_run, list_pinned_seeds, list_pinned_systems
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped
 from kubeproof.conformance.workers.processes import map_in_order
 from tools.counts import Refusal, recount

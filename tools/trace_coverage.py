@@ -13,10 +13,10 @@ import click
 
 from kubeproof.conformance.check.coverage.checking import check_edit, check_recording, write_edited
 from kubeproof.conformance.check.coverage.claims import load_claims, measure_coverage
-from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import catalogue
 
 

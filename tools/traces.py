@@ -11,8 +11,8 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
 from kubeproof.conformance.systems.raft.simulation.simulate import simulate

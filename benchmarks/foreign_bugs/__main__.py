@@ -12,7 +12,7 @@ from benchmarks.exiting import run_and_exit
 from benchmarks.foreign_bugs.planting import NO_BUG, read_bugs
 from benchmarks.foreign_bugs.runs import TESTS, DefaultTest, Outcome, run_test
 from benchmarks.provenance import print_provenance
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
 
 Score = Literal["found", "passed", "undecided", "not reached"]
 

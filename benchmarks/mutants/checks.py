@@ -7,11 +7,11 @@ from functools import partial
 
 from benchmarks.mutants.trial import OTHER_OUTCOME
 from kubeproof.conformance.commands.verify import checks
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED, list_checked
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_WITNESSED
 from kubeproof.conformance.scenarios.scenario import Scenario
 

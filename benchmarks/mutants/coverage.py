@@ -10,7 +10,7 @@ from importlib import import_module
 from typing import NamedTuple
 
 from benchmarks.mutants.statements import ROOT, Lines, Recorder
-from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.process.collector import throttle_collector
 
 FILE = ROOT / "build/mutants/coverage.json"
 EXPLORE = "explore"

@@ -29,8 +29,8 @@ from benchmarks.mutants import coverage
 from benchmarks.mutants.coverage import Covered, load_checks
 from benchmarks.mutants.mutations import Mutation, import_mutated, listed
 from benchmarks.mutants.trial import OTHER_OUTCOME, TooSlow, covering
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.text.english import format_count
 
 CHECK_SECONDS_MAX = 90
 """A mistake can make a search endless."""

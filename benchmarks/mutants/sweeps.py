@@ -20,7 +20,7 @@ from pathlib import Path
 from benchmarks.mutants.main_job import Report, run_in_fork
 from benchmarks.mutants.mutations import Mutation, import_mutated, listed
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 NODES = 3
 WORKLOADS = (("rivals",), ("scripts",), ())

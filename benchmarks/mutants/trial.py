@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from benchmarks.mutants.coverage import IMPORTS, Covered
 from benchmarks.mutants.mutations import Mutation, apply, import_mutated
-from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.process.collector import throttle_collector
 
 SLOWER, GRACE_S = 3, 5
 """A check is given up when it takes so many times as long as without the mutation, and so much more to load the search."""

@@ -18,10 +18,10 @@ from benchmarks.wrong_writes.cases import Trial
 from benchmarks.wrong_writes.scoring import print_scores
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.conform.real_replay.client import API_SERVER
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 WRONG_FOR_EACH_UNEDITED = 5

@@ -14,7 +14,7 @@ from benchmarks.mutants.statements import ROOT
 from benchmarks.plan_choice.coverage import Candidate
 from benchmarks.plan_choice.selection import keep_settings, select
 from benchmarks.plan_choice.shipping import ship
-from kubeproof.conformance.run.collector import throttle_collector
+from kubeproof.conformance.run.process.collector import throttle_collector
 from tools.corpus.branches import Branches
 
 MEASURED = ROOT / "build/plan_choice/candidates.ndjson"

@@ -25,8 +25,8 @@ from benchmarks.provenance import print_provenance
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.inputs.records import KUBELET
 from kubeproof.conformance.outages.result import Checker
-from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.failover import FailoverDetails, OutageTimes
 from kubeproof.impl.client.requests import Object
 
 FOLDER = Path(__file__).parent

@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 
 Json = dict[str, Any]
 

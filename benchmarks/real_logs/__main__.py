@@ -14,7 +14,7 @@ from pathlib import Path
 from benchmarks.exiting import run_and_exit
 from benchmarks.real_logs.alarms import check_recording
 from benchmarks.real_logs.recording import record_once
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tools.real_cluster.plans import load_unusual_families
 
 

@@ -14,10 +14,10 @@ from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from benchmarks.real_logs.recording import SNAPSHOTS
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.validation.several import ALL
 
 

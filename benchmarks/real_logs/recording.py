@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.generated.grammar import Family
 from kubeproof.conformance.conform.generated.plan import NODE_LABELS
 from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import COMMAND
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 from tools.real_cluster.cluster import NODE_NAMES, TURN_S, RealCluster

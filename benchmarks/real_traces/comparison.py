@@ -11,10 +11,10 @@ from pathlib import Path
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.translation.checking import NO_LEASES
 
 FORMATS = {"raft": "etcd-raft", "election": "kubernetes"}

@@ -11,7 +11,7 @@ from benchmarks.real_traces import lease_variants, raft_variants
 from benchmarks.real_traces.comparison import check_with_rules
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 VARIANTS = {"raft": raft_variants, "election": lease_variants}
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.reading.ndjson import read_blocks
 
 Record = dict[str, Any]
 

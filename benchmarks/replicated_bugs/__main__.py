@@ -14,7 +14,7 @@ from benchmarks.failover_recipe import MANUAL
 from benchmarks.provenance import print_provenance
 from benchmarks.replicated_bugs.runs import Outcome, adapt_recipe, find_ports, run_recipe
 from benchmarks.replicated_bugs.switches import NO_BUG, SWITCHES
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
 
 
 def score_outcome(bug: str, outcome: Outcome) -> str:

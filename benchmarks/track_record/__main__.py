@@ -18,7 +18,7 @@ from benchmarks.exiting import run_and_exit
 from benchmarks.provenance import print_provenance
 from benchmarks.track_record.bugs import BUGS, FIXED_RELEASES, Bug
 from benchmarks.track_record.runs import FAILED, MANUAL, Outcome, adapt_recipe, list_record_options, run_recipe, run_recorder
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 RECORDER = "record"
 RECIPE = "recipe"

@@ -15,7 +15,7 @@ import kubeproof
 from benchmarks import failover_recipe
 from benchmarks.track_record.bugs import Bug
 from benchmarks.track_record.symptoms import JSON, Recording
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
 
 MANUAL = Path(kubeproof.__file__).parent / "docs" / "client-histories.md"
 PROGRAM = str(Path(sys.executable).with_name("kubeproof"))

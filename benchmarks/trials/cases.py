@@ -14,7 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Literal, NamedTuple
 
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
 
 TRIALS = {table.parent.name: table.parent for table in sorted(Path(__file__).parent.glob("*/cases.tsv"))}
 LIMIT_S = 30

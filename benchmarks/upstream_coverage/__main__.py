@@ -20,7 +20,7 @@ from benchmarks.upstream_coverage.counters import Case, Results
 from benchmarks.upstream_coverage.programs import use_programs
 from benchmarks.upstream_coverage.statements import PACKAGES, Block, list_compared_blocks, locate_package
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.release import Release
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 from kubeproof.conformance.operators.harness.sandbox.process import DEATH_S, ProcessTree
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.release import Release
 
 SAVE = signal.SIGUSR1

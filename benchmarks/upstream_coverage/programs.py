@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from kubeproof.conformance.conform.real_replay.control_plane import ETCD
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.cloud import USER_AGENT
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 

@@ -3,7 +3,7 @@
 Users pass whatever they have, often a trace mixed into an ordinary log, so the format is detected by content: the first line
 that a format of catalogue.py recognises decides. A streaming format, such as a Raft trace, supplies a reader and a checker, and
 the loop here feeds it one event at a time. Other formats, such as client histories and folders, are checked as a whole.
-run/format.py defines both interfaces. Bad input becomes the verdict `invalid`, and a limit `unknown`.
+run/reading/format.py defines both interfaces. Bad input becomes the verdict `invalid`, and a limit `unknown`.
 """
 
 from __future__ import annotations
@@ -27,16 +27,11 @@ from kubeproof.conformance.check.unread_lines import (
     explain_error,
     omit_after_unread_line,
 )
-from kubeproof.conformance.run.acceptance import is_accepting, make_key, omit_accepted, try_accept
-from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
-from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.event_lines import extract_events
-from kubeproof.conformance.run.folders import find_root, is_folder
-from kubeproof.conformance.run.format import (
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.archives import OPEN_ARCHIVES, get_archive
+from kubeproof.conformance.run.reading.event_lines import extract_events
+from kubeproof.conformance.run.reading.folders import find_root, is_folder
+from kubeproof.conformance.run.reading.format import (
     CACHE_LAG,
     AnyFormat,
     CannotBeJudged,
@@ -61,10 +56,8 @@ from kubeproof.conformance.run.format import (
     cite_finding,
     stop_at_rejection,
 )
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import list_unwrappings
-from kubeproof.conformance.run.ndjson import (
+from kubeproof.conformance.run.reading.log_lines import list_unwrappings
+from kubeproof.conformance.run.reading.ndjson import (
     SeveralFiles,
     align_to_lines,
     count_newlines,
@@ -73,11 +66,18 @@ from kubeproof.conformance.run.ndjson import (
     read_blocks,
     read_chunks,
 )
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.skipped_lines import SkippedLines, get_skipped_lines
+from kubeproof.conformance.run.reading.unread import UnreadKeys
+from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.skipped_lines import SkippedLines, get_skipped_lines
-from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, omit_accepted, try_accept
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 

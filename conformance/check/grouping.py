@@ -17,12 +17,12 @@ from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check.check import find_history_format, recognise_merged
-from kubeproof.conformance.run.format import Link, Recording, Relate, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import SkippedLines
-from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.run.reading.format import Link, Recording, Relate, WholeFormat
+from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.reading.skipped_lines import SkippedLines
+from kubeproof.conformance.run.reading.unread import UnreadKeys
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS
 
 ARCHIVE = re.compile(r"\.(zip|tgz|tar(\.\w+)?)$")

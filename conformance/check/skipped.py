@@ -10,7 +10,7 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from kubeproof.conformance.run.folders import find_paths, is_folder
+from kubeproof.conformance.run.reading.folders import find_paths, is_folder
 
 
 def list_skipped_files(folder: Path, recognised: Sequence[str]) -> list[str]:

@@ -16,12 +16,11 @@ from kubeproof.conformance.check.translated import RealTraces, RecognisedInputs,
 from kubeproof.conformance.check.vocabularies import check_in_own_vocabulary
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, import_specification, is_file_name
 from kubeproof.conformance.proofs.limits import apply_limits
-from kubeproof.conformance.run.event_lines import extract_whole_events
-from kubeproof.conformance.run.folders import is_folder
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.ndjson import (
+from kubeproof.conformance.run.reading.event_lines import extract_whole_events
+from kubeproof.conformance.run.reading.folders import is_folder
+from kubeproof.conformance.run.reading.format import CheckedTrace, LogOptions
+from kubeproof.conformance.run.reading.ndjson import (
     SeveralFiles,
     align_to_lines,
     is_regular_file,
@@ -30,8 +29,9 @@ from kubeproof.conformance.run.ndjson import (
     read_ahead,
     read_chunks,
 )
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.signatures import Signature
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.validation.conditional import check_as_released
 from kubeproof.conformance.validation.events import Event, Header, Log
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf

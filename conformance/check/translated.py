@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import load_formats, load_joint_check, load_translations
 from kubeproof.conformance.check.check import recognise_merged
-from kubeproof.conformance.run.folders import find_root
-from kubeproof.conformance.run.format import AnyFormat, CheckedTrace, FolderFormat, LogOptions, Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.folders import find_root
+from kubeproof.conformance.run.reading.format import AnyFormat, CheckedTrace, FolderFormat, LogOptions, Recording
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.events import Log
 from kubeproof.conformance.validation.several import ALL, sum_up

@@ -12,12 +12,12 @@ from collections.abc import Sequence
 
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Citation, Evidence, PropertyViolation
-from kubeproof.conformance.run.format import CheckedTrace, Rejected, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import SkippedLines, UnreadLine
+from kubeproof.conformance.run.reading.format import CheckedTrace, Rejected, TraceFinding
+from kubeproof.conformance.run.reading.skipped_lines import SkippedLines, UnreadLine
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Citation, Evidence, PropertyViolation
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 
 LISTED_MAX = 20
 

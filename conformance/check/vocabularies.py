@@ -14,9 +14,9 @@ from collections.abc import Callable, Sequence
 from itertools import chain
 
 from kubeproof.conformance.check import earlier
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CheckedTrace, cite_finding
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, cite_finding
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.trace import resolve_trace
 from kubeproof.conformance.validation.events import Header, Log
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS

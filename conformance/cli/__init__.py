@@ -9,8 +9,8 @@ glossary.ndjson and docs/generated/commands.md are generated.
 
 import sys
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.platforms import UNSUPPORTED, is_supported
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.process.platforms import UNSUPPORTED, is_supported
 
 if is_supported():
     with pause_collector():

@@ -13,7 +13,7 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.screen import format_problem
 from kubeproof.conformance.report.together import diagnose_all
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 HARMLESS = Heading.HAZARD, Heading.WARNING
 """These get an alert although they fail no check."""

@@ -10,7 +10,7 @@ from kubeproof.conformance.cli.alerts import list_alerts
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
+from kubeproof.conformance.run.text.terminal import escape, get_unescaped_stderr
 
 ESCAPED = {"%": "%25", "\r": "%0D", "\n": "%0A"}
 ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}

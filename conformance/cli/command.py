@@ -18,12 +18,12 @@ import click
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.commands.options import InvalidOptions
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.disk.replacing import Input, Output, list_mentioned, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.wrong_files import Misfit
-    from kubeproof.conformance.run.output_kinds import OutputKind
+    from kubeproof.conformance.run.disk.output_kinds import OutputKind
 
 EXPLAINED_FILES = "kubeproof.explained_files"
 PATH_METAVARS = r"FILE|DIR|POD|DUMP|OLD|SPEC|BINARY|PROGRAM|NODE|COMMAND"

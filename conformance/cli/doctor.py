@@ -15,7 +15,7 @@ import click
 
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import json_option, print_listing
-from kubeproof.conformance.run.extras import format_install_command
+from kubeproof.conformance.run.process.extras import format_install_command
 
 HEADS = {"part": "PART", "purpose": "USED FOR", "state": "STATE"}
 TRIED = {
@@ -92,7 +92,7 @@ def _list_parts() -> Iterator[tuple[str, str, str]]:
     """Yield the name of each part, what it is for, and its state."""
     from kubeproof.conformance.cli.adapters import list_installers
     from kubeproof.conformance.nodes.catalogue import explain_not_installed
-    from kubeproof.conformance.run.cache import locate_cache_folder
+    from kubeproof.conformance.run.disk.cache import locate_cache_folder
     from kubeproof.conformance.run.limits import available_processors
 
     yield "cache", "compiled search, results of earlier searches", str(locate_cache_folder())

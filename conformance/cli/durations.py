@@ -8,7 +8,7 @@ from math import inf, nan
 
 import click
 
-from kubeproof.conformance.run.durations import parse_duration
+from kubeproof.conformance.run.settings.durations import parse_duration
 
 
 class Duration(click.ParamType[Fraction]):

@@ -15,8 +15,8 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.options import release_option
 from kubeproof.conformance.commands.configured_folder import read_configured_release
-from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.settings.releases import choose_release
 
 
 @click.command(cls=Command, manual="control-plane.md")

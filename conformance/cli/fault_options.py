@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import click
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 def parse_commands(_context: click.Context, parameter: click.Parameter, texts: Sequence[str]) -> dict[str, str]:

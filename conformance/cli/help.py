@@ -21,8 +21,8 @@ from kubeproof.conformance.cli.scenario_search import find_scenarios, format_sce
 from kubeproof.conformance.cli.search import Place, search
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.cli.words import MEANING, find_words, list_words
-from kubeproof.conformance.run.names import join_names, require_known, suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import join_names, require_known, suggest_similar
 
 COMMANDS = {
     (manual.SCENARIOS, "scenario"): "explore",

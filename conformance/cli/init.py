@@ -26,10 +26,10 @@ import click
 from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.disk.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 if TYPE_CHECKING:

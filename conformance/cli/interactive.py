@@ -76,7 +76,7 @@ def _serve(stepper: Stepper, path: str | None, output: TextIO, origin: Origin | 
     from kubeproof.conformance.commands.explore.stepping import answer_hazard
     from kubeproof.conformance.interactive.page.server import PageServer
     from kubeproof.conformance.interactive.page.site import Place, Site
-    from kubeproof.conformance.run.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 
     site = Site(stepper, explain_settings(stepper.scenario.system), partial(answer_hazard, origin), budgets)
     site.show(Place())  # A mistake in the model is reported here, like by any other command.

@@ -15,8 +15,8 @@ from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.terminal import escape
 
 OUTCOMES = {Verdict.VIOLATED: "failure", Verdict.INVALID: "error", Verdict.UNKNOWN: "error"}
 

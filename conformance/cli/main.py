@@ -27,12 +27,12 @@ from kubeproof.conformance.cli.progress import open_command_progress
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.headings import COLOURED
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.collector import postpone_collector
-from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.machine import explain_exception, reject_long_names
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.terminal import escape_standard_streams
+from kubeproof.conformance.run.process.collector import postpone_collector
+from kubeproof.conformance.run.process.internal_errors import report_internal_error
+from kubeproof.conformance.run.results.machine import explain_exception, reject_long_names
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.terminal import escape_standard_streams
 
 INCOMPLETE = 2
 INVALID_USE = 3

@@ -31,9 +31,9 @@ from kubeproof.conformance.commands.execution import connect_to_ray
 from kubeproof.conformance.commands.requirements import Requirements
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.output_kinds import ACCEPTED, JUNIT, PAGE, SARIF
-from kubeproof.conformance.run.releases import check_release
+from kubeproof.conformance.run.disk.output_kinds import ACCEPTED, JUNIT, PAGE, SARIF
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import check_release
 from kubeproof.impl.release import DEFAULT_RELEASE, SUPPORTED
 
 if TYPE_CHECKING:
@@ -119,7 +119,7 @@ def add_common_options(command: Callable[..., int]) -> Callable[..., int]:
         required: tuple[str, ...] = (),
         **arguments: Any,
     ) -> int:
-        from kubeproof.conformance.run.files import write_atomically
+        from kubeproof.conformance.run.disk.files import write_atomically
 
         if page is not None:
             require_extra()

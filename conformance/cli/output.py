@@ -31,14 +31,14 @@ from kubeproof.conformance.report.presenter import AnyPresenter, Present, Presen
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.report.together import describe_as_json, diagnose_all, format_time
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.gaps import GapKind, Limit
-from kubeproof.conformance.run.interruption import Interrupted
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict, exit_code
+from kubeproof.conformance.run.process.interruption import Interrupted
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.gaps import GapKind, Limit
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict, exit_code
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.progress import show_position
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.wrong_files import Misfit

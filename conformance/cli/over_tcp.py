@@ -13,7 +13,7 @@ from kubeproof.conformance.explore.plain import find_violated_invariant
 from kubeproof.conformance.nodes.cluster import Cluster
 from kubeproof.conformance.nodes.pysyncobj.node import PySyncObj
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.scenarios import recorded
 

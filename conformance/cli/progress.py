@@ -1,4 +1,4 @@
-"""Opens the progress line (run/progress.py) for a command.
+"""Opens the progress line (run/text/progress.py) for a command.
 
 Only a terminal gets it. In the log of a CI job, every update would stay.
 """
@@ -12,8 +12,8 @@ from functools import partial
 
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.tables import format_table
-from kubeproof.conformance.run.progress import open_progress
-from kubeproof.conformance.run.terminal import PassingRows, get_unescaped_stderr, rewrite_line
+from kubeproof.conformance.run.text.progress import open_progress
+from kubeproof.conformance.run.text.terminal import PassingRows, get_unescaped_stderr, rewrite_line
 
 ACTIVITIES = {
     "adapters": "installing libraries",

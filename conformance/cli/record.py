@@ -23,9 +23,9 @@ from kubeproof.conformance.cli.fault_options import custom_fault_option, rounds_
 from kubeproof.conformance.cli.options import Decorator, make_list_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.fault_commands import require_valid_commands
-from kubeproof.conformance.run.output_kinds import ETCD_TRACE, RESPONSES
-from kubeproof.conformance.run.progress import hide_progress
+from kubeproof.conformance.run.disk.output_kinds import ETCD_TRACE, RESPONSES
+from kubeproof.conformance.run.process.fault_commands import require_valid_commands
+from kubeproof.conformance.run.text.progress import hide_progress
 
 if TYPE_CHECKING:
     from kubeproof.conformance.record.etcd.client import User

@@ -16,7 +16,7 @@ from kubeproof.conformance.cli.command import Command
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.raft_instrumentation import RECORDERS
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.disk.files import write_atomically
 
 
 @click.command(cls=Command, manual="checking-traces.md")

@@ -12,7 +12,7 @@ from itertools import accumulate
 from pathlib import Path
 
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
 
 CHECKOUTS = ("GITHUB_WORKSPACE", "CI_PROJECT_DIR")
 """The variables in which GitHub and GitLab name the root. A checkout that was made without git has no other sign of it."""

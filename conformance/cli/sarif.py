@@ -25,9 +25,9 @@ from kubeproof.conformance.report.diagnosis import Fix
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.screen import name_place
-from kubeproof.conformance.run.details.evidence import Edit, Place
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.results.details.evidence import Edit, Place
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.settings.properties import list_checked, list_unchecked
 
 SCHEMA = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 _TEXTS = {

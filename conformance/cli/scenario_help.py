@@ -15,8 +15,8 @@ from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import print_listing
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.run.failures import SEARCH, list_failures
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import SEARCH, list_failures
 
 SECTIONS = {"failover": "The search of failovers"}
 """The section of the lookup that explains the settings of a system, with its faults and workloads."""

@@ -36,12 +36,12 @@ from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import make_printable
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.report.together import diagnose_all
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.extras import format_install_command
+from kubeproof.conformance.run.disk.output_kinds import KUBECONFIG, RUN
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.output_kinds import KUBECONFIG, RUN
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.verdict import Verdict, exit_code
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.results.verdict import Verdict, exit_code
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.serve import NODES_MAX
 from kubeproof.conformance.serve.feature_gates import has_coordinated_election
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
@@ -337,7 +337,7 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
 def _serve_command(options: Options, command: Sequence[str]) -> int:
     """Run a command on a cluster, and check the Run. Returns the command's exit code, or that of the check if the former is 0."""
     from kubeproof.conformance.check import check_file
-    from kubeproof.conformance.run.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.process.interruption import interrupt_on_signals
     from kubeproof.conformance.serve.background import IN_CLUSTER, serve_in_background
     from kubeproof.conformance.serve.command import run_command
 

@@ -12,8 +12,8 @@ from kubeproof.conformance.cli.command import Command, Option
 from kubeproof.conformance.cli.options import OneOf, json_option
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.output_kinds import EXPORT
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import EXPORT
 
 
 @click.command(cls=Command, manual="run-format.md")

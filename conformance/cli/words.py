@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.cli.manual import FAILURES as FAILURES_PAGE
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.run.failures import FAILURES, find_failure
+from kubeproof.conformance.run.settings.failures import FAILURES, find_failure
 
 VERDICTS = "verdicts.md"
 MEANING = "meaning"

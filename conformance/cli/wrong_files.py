@@ -21,9 +21,9 @@ import click
 
 from kubeproof.conformance.check.check import detect_format
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.ndjson import read_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_chunks
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_log_sections
 
 TIME_LIMIT_S = 10

@@ -12,10 +12,10 @@ import click
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.properties import list_property_ids, list_unchecked
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.properties import list_property_ids, list_unchecked
 
 SEARCH = "failover --search"
 COMMAND_LINES = {

@@ -1,7 +1,7 @@
 """The file of accepted differences, with which `check`, each `conform` and `explore --node` fail only for what is new.
 
-It is TOML, with a line for each difference: its key (run/acceptance.py), and any text. One more lists the absent features.
-Those that only the themes of recorded responses show have a list of their own, which a file for fewer requests lacks.
+It is TOML, with a line for each difference: its key (run/settings/acceptance.py), and any text. One more lists the absent
+features. Those that only the themes of recorded responses show have a list of their own, which a file for fewer requests lacks.
 A run is always judged by the file as it was before, so an update that is left in a CI job hides nothing.
 """
 
@@ -19,20 +19,20 @@ from kubeproof.conformance.commands.configuration import OWN_FILE, read_source
 from kubeproof.conformance.commands.job import CheckInput, Job
 from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
-from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, accept_keys, read_property
-from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.features import AcceptedDifferences, Feature, Support
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import ACCEPTED
+from kubeproof.conformance.run.disk.replacing import Input, Output, list_mentioned, require_replaceable
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.output_kinds import ACCEPTED
-from kubeproof.conformance.run.properties import list_checked, restore_account
-from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.features import AcceptedDifferences, Feature, Support
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import NO_NEW_DIFFERENCE, accept_keys, read_property
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.properties import list_checked, restore_account
+from kubeproof.conformance.run.text.english import shortened
 
 MESSAGE_MAX = 200
 ABSENT = "absent"

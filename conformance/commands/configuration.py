@@ -15,12 +15,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kubeproof.conformance.commands.toml_lines import find_line, reject_syntax
-from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
-from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.former_mix import migrate_configuration
-from kubeproof.conformance.run.outputs import has_only_by_products, is_by_product, list_below
-from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import read_small
+from kubeproof.conformance.run.disk.outputs import has_only_by_products, is_by_product, list_below
+from kubeproof.conformance.run.replay.former_mix import migrate_configuration
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert, reject_key
+from kubeproof.conformance.run.settings.releases import check_release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.commands.verify.project import Project

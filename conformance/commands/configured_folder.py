@@ -13,7 +13,7 @@ from contextvars import ContextVar
 from pathlib import Path
 
 from kubeproof.conformance.commands.configuration import FILE, HERE, OWN_FILE, read_release, read_start, read_table
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 STANDARD_INPUT = "-"
 _IS_ENTERED: ContextVar[bool] = ContextVar("is_entered", default=False)

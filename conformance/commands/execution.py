@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -66,7 +66,7 @@ class Execution(NamedTuple):
 
     def keep_runs(self) -> None:
         """Make the engines write their Runs into new folders below `out`, if there is one. Raises InvalidInput."""
-        from kubeproof.conformance.run.outputs import redirect_evidence
+        from kubeproof.conformance.run.disk.outputs import redirect_evidence
 
         if self.out is not None:
             create_out_folder(self.out)

@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.configuration import FILE, OWN_FILE, locate_error, read_project, read_source
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.reading.accepted import Acceptance

@@ -12,11 +12,11 @@ from typing import NamedTuple
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.presenter import Present
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import reject_long_names
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.internal_errors import explain_crash
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.machine import reject_long_names
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 
@@ -76,7 +76,7 @@ def choose_subfolder(out: str | Path | None, plan: str) -> str | None:
 
 def hash_inputs(options: Options, paths: Sequence[str]) -> str | None:
     """Return the fingerprint of a job that depends only on its options and these files."""
-    from kubeproof.conformance.run.unfinished import hash_input
+    from kubeproof.conformance.run.disk.unfinished import hash_input
 
     hashes = [hash_input(Path(path)) for path in paths]
     return None if None in hashes else f"{options!r} {hashes}"

@@ -7,7 +7,7 @@ from typing import Annotated, Any, ClassVar
 
 from msgspec import Meta, Struct
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 DEFAULT_SEED = 1
 Count = Annotated[int, Meta(ge=0)]

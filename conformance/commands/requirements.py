@@ -8,16 +8,16 @@ from typing import NamedTuple, Self
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.properties import AS_EXPECTED, list_checked, list_property_ids, require_properties
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import suggest_similar
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED, list_checked, list_property_ids, require_properties
+from kubeproof.conformance.run.settings.unmet import report_unmet
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Sequence
 from functools import partial
 
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import add_demands
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.unmet import add_demands
 
 
 def share_demands(jobs: Sequence[Job], demands: Iterable[Demand]) -> list[Job]:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from importlib import import_module
 
 from kubeproof.conformance.report.presenter import AnyPresenter, Present, Presenter
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
 
 BY_DETAILS = {
     "ApiServerDetails": "conform.apiserver.presenter:ApiServerPresenter",

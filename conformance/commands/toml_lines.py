@@ -11,9 +11,9 @@ from bisect import bisect_left
 from contextlib import suppress
 from typing import Any
 
-from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.invisible import REPLACE_IT
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import Keys
+from kubeproof.conformance.run.settings.invisible import REPLACE_IT
 
 CLOSINGS = [text + brackets for text in ("", '"""', "'''") for brackets in ("", "]", "}", "]}", "}]", "]}]")]
 """Each completes a file that was cut inside a text or a list of several lines."""

@@ -41,12 +41,12 @@ from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import NO_WRITE_WITHOUT_LEASE
 from kubeproof.conformance.operators.tester import Comparison, Outcome
-from kubeproof.conformance.run.acceptance import get_accepted_keys, has_key
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.campaign import KnownHazard
-from kubeproof.conformance.run.findings import Excuse, accept
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.campaign import KnownHazard
+from kubeproof.conformance.run.results.findings import Excuse, accept
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, has_key
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.release import Older
 

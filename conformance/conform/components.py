@@ -22,7 +22,7 @@ from kubeproof.conformance.operators.harness.control_plane.replacement import (
 )
 from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane import names
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.release import Older

@@ -11,7 +11,7 @@ import json
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
 
 FLAG = "--config"

@@ -20,8 +20,8 @@ from collections.abc import Callable, Collection, Sequence
 from kubeproof.conformance.conform.components import VERSION
 from kubeproof.conformance.conform.flags import find_concerning_flags
 from kubeproof.conformance.operators.harness.record import Key, Record, RuleFinding, Witness
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.writes import Served
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status

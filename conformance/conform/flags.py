@@ -21,7 +21,7 @@ from kubeproof.conformance.operators.harness.control_plane.replacement import (
     read_flags,
 )
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.impl.control_plane.names import SCHEDULER, find_flag_names, get_alias
 
 HARMLESS = {

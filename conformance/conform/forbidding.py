@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, collect_conditions
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 
 
 def demand_hazard(name: str, conditions: Collection[str] = ()) -> Demand:

@@ -13,7 +13,7 @@ from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.groups import describe_write
 from kubeproof.conformance.operators.harness.record import Key, Record, Witness
 from kubeproof.conformance.operators.tester import InvariantMonitor, list_objects, name_resource
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 

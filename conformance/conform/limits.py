@@ -28,7 +28,7 @@ from kubeproof.conformance.conform.store import concurrency, leases, progress
 from kubeproof.conformance.operators.limits import HarnessLimit
 from kubeproof.conformance.record.etcd import load
 from kubeproof.conformance.record.kubernetes import retries
-from kubeproof.conformance.run import fault_commands
+from kubeproof.conformance.run.process import fault_commands
 from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S
 from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX
 

@@ -18,7 +18,7 @@ from kubeproof.conformance.record.kubernetes.reach import confine, may_break_pol
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, SHIPPED, RecordingSummary, record_scripts
 from kubeproof.conformance.record.kubernetes.runner import estimate_seconds
 from kubeproof.conformance.record.kubernetes.story import NeedsServerAccess, RequestScript, read_request_scripts
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
 
 

@@ -21,19 +21,19 @@ from kubeproof.conformance.operators.ledger import DECIDED, Entry
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import run_campaign
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.details.campaign import (
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.details.campaign import (
     ComponentDetails,
     FaultRow,
     ReferenceDifference,
 )
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known, suggest_similar
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import require_known, suggest_similar
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_count
 
 KIND = "conform"
 

@@ -42,8 +42,8 @@ from kubeproof.conformance.operators.oracles import (
     list_triggered_faults,
 )
 from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
-from kubeproof.conformance.run.findings import AnyFinding, Excuse
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.results.findings import AnyFinding, Excuse
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness, build_history
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor
 from kubeproof.conformance.systems.kubernetes.rules import true_state

@@ -36,10 +36,10 @@ from tempfile import TemporaryDirectory
 from kubeproof.conformance.conform.configuration import find_configuration
 from kubeproof.conformance.operators.harness.control_plane.replacement import AUTOSCALER, Replacement
 from kubeproof.conformance.operators.harness.inputs import Operator
-from kubeproof.conformance.run.children import Watchdog
-from kubeproof.conformance.run.interruption import defer_signals
-from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.children import Watchdog
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.process.orphans import signal_group
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS
 from kubeproof.impl.release import FEATURES_SINCE, Older
 

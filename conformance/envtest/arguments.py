@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from fnmatch import fnmatchcase
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 IGNORE = "KUBEPROOF_ENVTEST_IGNORE"
 """The variable that names the flags, gates, plugins and versions that do not matter to a suite."""

@@ -10,8 +10,8 @@ from pathlib import Path
 from shlex import quote
 
 from kubeproof.conformance.envtest.kube_apiserver import RELEASE
-from kubeproof.conformance.run.cache import locate_cache_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 HEAD = "#!/bin/sh\n# Written by kubeproof envtest\n"

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.components import Components, assemble_control_plane
 from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.pausing import Pausing

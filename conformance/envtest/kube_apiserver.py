@@ -7,8 +7,8 @@ import os
 import sys
 from contextlib import suppress
 
-from kubeproof.conformance.run.internal_errors import report_internal_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.internal_errors import report_internal_error
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.release import DEFAULT_RELEASE, Release
 
 INVALID_USE = 3

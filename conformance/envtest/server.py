@@ -16,7 +16,7 @@ from kubeproof.conformance.envtest.arguments import IGNORE, Arguments
 from kubeproof.conformance.envtest.flags import Flags, read_flags
 from kubeproof.conformance.envtest.store import open_store
 from kubeproof.conformance.envtest.users import UsersApplication
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.handler import Clock, Handler, read_timestamp
 from kubeproof.conformance.serve.https import Background, listen, serve_https

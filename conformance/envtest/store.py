@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 
 from kubeproof.conformance.envtest import etcd
 from kubeproof.conformance.envtest.arguments import Arguments
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.journal import Journal
 
 IRRELEVANT = ("listen-*", "*advertise-*", "initial-*", "name", "log*", "debug", "unsafe-no-fsync", "quota-backend-bytes")

@@ -23,9 +23,9 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
-from kubeproof.conformance.run.children import exit_with_parent
-from kubeproof.conformance.run.internal_errors import keep_traceback
-from kubeproof.conformance.run.machine import fit_workers
+from kubeproof.conformance.run.process.children import exit_with_parent
+from kubeproof.conformance.run.process.internal_errors import keep_traceback
+from kubeproof.conformance.run.results.machine import fit_workers
 
 BATCH_SIZE_MAX = 32
 """The maximum number of queries in one batch."""

@@ -14,8 +14,8 @@ import numpy as np
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.disk.unfinished import hash_program
+from kubeproof.conformance.run.results.result import InvalidInput
 
 EVERY_S = 30.0
 NAME = "exploration"

@@ -14,8 +14,8 @@ from pathlib import Path
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.local_steps import LocalSteps
-from kubeproof.conformance.run.cache import locate_cache_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SCENARIOS_MAX = 64
 WORTH_KEEPING = 500

@@ -17,7 +17,7 @@ from types import ModuleType
 
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 MODULE = "kubeproof_own_model"
 """The file's name as a module, so that a file called queue.py hides no other module."""

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.run.limits import resident_mb
-from kubeproof.conformance.run.progress import is_progress_shown, show_progress
+from kubeproof.conformance.run.text.progress import is_progress_shown, show_progress
 
 
 @contextmanager

@@ -25,7 +25,7 @@ import numpy as np
 
 import kubeproof
 from kubeproof.conformance.explore.dependencies import ENGINE, PACKAGE, find_dependencies, is_installed
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 FORMAT = (ENGINE / "local_steps.py", *(ENGINE / "compiled").glob("*.py"))
 """The source files that determine the format of saved steps."""

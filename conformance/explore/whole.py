@@ -25,8 +25,8 @@ from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.liveness import Lasso, NotReached
 from kubeproof.conformance.explore.plain import GlobalState, make_initial_state
 from kubeproof.conformance.explore.system import Local, Model, Property, Recoverable, Transition, list_budget_names
-from kubeproof.conformance.run.collector import exempt_if_large
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.collector import exempt_if_large
 
 CHECK_EVERY = 256
 EDGES_AT_ONCE = 1 << 16

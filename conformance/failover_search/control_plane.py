@@ -30,8 +30,8 @@ from kubeproof.conformance.outages.inputs.readers.facts import (
 )
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.outages.skew import list_minors
-from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.gates import CONSISTENCY, WATCH_LIST

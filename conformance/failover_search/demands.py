@@ -8,8 +8,8 @@ from kubeproof.conformance.failover_search.hazards import OF_ANY_CLUSTER, demand
 from kubeproof.conformance.failover_search.planning import SearchPlan
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.running import SearchResult
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.scenarios.idle_settings import list_built_in_objects
 from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS as ELECTION_HAZARDS
 from kubeproof.conformance.systems.coordinated_election.properties import ONE_LEADER

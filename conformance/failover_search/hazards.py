@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import EVICTION, SCALING
 from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD
 from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, UserWorkload, get_job_spec

@@ -14,8 +14,8 @@ from typing import NamedTuple
 from kubeproof.conformance.outages.inputs.anonymous import ask_for_access
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Health, Process
-from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import Loss
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

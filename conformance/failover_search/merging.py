@@ -18,13 +18,13 @@ from kubeproof.conformance.failover_search.budgets import counts_pods, list_redu
 from kubeproof.conformance.failover_search.planning import Search, SearchPlan
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.running import SearchResult
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard, SearchBound, WorkloadSearch
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import name_faults
 from kubeproof.conformance.scenarios.explore import OUTSIDE_FAILOVER
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import NAME
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import RESTORE

@@ -14,8 +14,8 @@ from msgspec import UNSET, structs
 from kubeproof.conformance.failover_search.planning import Search
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.running import SearchResult
-from kubeproof.conformance.run.details.exploration import ExploredHazard, ExploredViolation
-from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.run.results.details.exploration import ExploredHazard, ExploredViolation
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.states.items import NEW, OLD
 from kubeproof.conformance.systems.kubernetes.objects import fields

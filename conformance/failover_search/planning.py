@@ -27,13 +27,13 @@ from kubeproof.conformance.manifests.reading.left_out import report_left_out
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.workloads import find_toleration
 from kubeproof.conformance.outages.skew import account_for_skew
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.exploration import SearchPurpose
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.exploration import SearchPurpose
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import CREATION, DELETION, EVICTION, Activity
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane

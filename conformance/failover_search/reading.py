@@ -34,11 +34,11 @@ from kubeproof.conformance.outages.inputs.reading import (
 )
 from kubeproof.conformance.outages.inputs.records import SERVING, Setting
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import GivenRelease, ReleaseChoice, check_release, choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import convert
+from kubeproof.conformance.run.settings.releases import GivenRelease, ReleaseChoice, check_release, choose_release
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions

@@ -23,14 +23,14 @@ from kubeproof.conformance.failover_search.running import Searcher, SearchResult
 from kubeproof.conformance.failover_search.scheduling import Schedule
 from kubeproof.conformance.failover_search.sightings import open_sightings
 from kubeproof.conformance.manifests.reading.accepted import Acceptance
-from kubeproof.conformance.run.collector import collect_if_many, exempt_from_collector
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.collector import collect_if_many, exempt_from_collector
+from kubeproof.conformance.run.results.decision import Account, decide, report_gap
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.settings.properties import list_checked
 from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario

@@ -16,12 +16,17 @@ from kubeproof.conformance.failover_search.invariants import EVENTS
 from kubeproof.conformance.failover_search.planning import Search
 from kubeproof.conformance.failover_search.sightings import Sightings
 from kubeproof.conformance.manifests.reading.accepted import Acceptance
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, SearchSize
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.disk.kept import Entry
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import (
+    ExplorationDetails,
+    ExploredHazard,
+    ExploredViolation,
+    SearchSize,
+)
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.kept import PackedResult, pack_result, unpack_result
 from kubeproof.conformance.scenarios.scenario import Scenario

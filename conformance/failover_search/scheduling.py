@@ -21,12 +21,12 @@ from kubeproof.conformance.failover_search.budgets import OF_CONTROL_PLANE, SECO
 from kubeproof.conformance.failover_search.planning import Search
 from kubeproof.conformance.failover_search.running import Searcher, SearchResult
 from kubeproof.conformance.failover_search.sizing import Sizer
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.gaps import GapKind, Limit
 from kubeproof.conformance.run.limits import FirstTurn
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.gaps import GapKind, Limit
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DELAYS
 from kubeproof.conformance.workers.executor import WorkerLost

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from multiprocessing import Pipe, parent_process
 
-from kubeproof.conformance.run.progress import is_progress_shown
-from kubeproof.conformance.run.terminal import PassingRows
+from kubeproof.conformance.run.text.progress import is_progress_shown
+from kubeproof.conformance.run.text.terminal import PassingRows
 
 
 class Sightings:

@@ -16,10 +16,10 @@ from kubeproof.conformance.failover_search.budgets import counts_pods
 from kubeproof.conformance.failover_search.merging import merge_hazards
 from kubeproof.conformance.failover_search.planning import Search
 from kubeproof.conformance.failover_search.running import Searcher, SearchResult, delete_run
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import NODE
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DELAYS

@@ -11,14 +11,14 @@ from dataclasses import replace
 
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.outages.inputs.failures import Failure
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.failover import FailoverDetails
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import join_with_and
 
 KEYS = ("require", "failures", "procedures", "stories")
 FIX = "for the cause and a fix, run `kubeproof failover` with only these files"

@@ -15,11 +15,11 @@ from kubeproof.conformance.histories.frontier import Found, OutOfSteps, search
 from kubeproof.conformance.histories.history import History, Operation, partition_history
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.histories.witness import is_witness
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
 
 LINEARIZABLE = "linearizable"
 FIRST_STEPS = 10_000

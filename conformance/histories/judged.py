@@ -17,14 +17,14 @@ from kubeproof.conformance.histories.initial import find_initial_value
 from kubeproof.conformance.histories.judge import LINEARIZABLE, judge
 from kubeproof.conformance.histories.model import Model, format_edn
 from kubeproof.conformance.histories.origins import find_lookalike, find_unwritten, find_writer, is_ever_sent
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation, WrongResponse
-from kubeproof.conformance.run.details.evidence import Citation, Evidence
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.run.format import CheckedTrace
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, ClientOperation, WrongResponse
+from kubeproof.conformance.run.results.details.evidence import Citation, Evidence
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import shortened
 
 ASK_FOR_LINEARIZABLE = "make the clients ask for linearizable reads, as others may be stale"
 LOG_AS_INFO = "log :info in place of :fail if the outcome is unknown, as after a timeout"

@@ -10,7 +10,7 @@ from kubeproof.conformance.explore.system import Label
 from kubeproof.conformance.interactive.presenter import LINE_LENGTH, EnabledStep, Presenter, TrackedState
 from kubeproof.conformance.interactive.screen import Actor, Choice, Variants
 from kubeproof.conformance.interactive.views.tree import shorten
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 CONTEXT_WORDS = 2
 """So many words precede the first one in which two long sentences differ."""

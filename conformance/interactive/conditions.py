@@ -17,8 +17,8 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.interactive.views.raft import is_raft, list_members
 from kubeproof.conformance.interactive.views.tree import Trees
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import explain_failure
 from kubeproof.impl.apiserver.cel import types

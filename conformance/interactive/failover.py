@@ -30,8 +30,8 @@ from kubeproof.conformance.interactive.search import Proof
 from kubeproof.conformance.interactive.spaces import Space
 from kubeproof.conformance.interactive.views.failover import make_failover_view
 from kubeproof.conformance.interactive.views.parts import View
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import convert
 from kubeproof.conformance.scenarios.by_hand import UnboundedModel
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.conditions import compile_condition, explain_missed_states
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS

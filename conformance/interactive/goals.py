@@ -14,8 +14,8 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.predicates import get_arity, has_result
 from kubeproof.conformance.explore.system import DEADLOCK, Model, Property, Recoverable
 from kubeproof.conformance.interactive.screen import Goal
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 
 
 class Goals:

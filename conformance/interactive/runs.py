@@ -6,12 +6,12 @@ from functools import partial
 
 from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.interactive.stepper import Position, Stepper
-from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.replay.stand_ins import try_stand_ins
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.stand_ins import try_stand_ins
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.own_model import Own
 from kubeproof.conformance.scenarios.replay import Comparison, compare_path, is_of_kubernetes

@@ -11,10 +11,10 @@ from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import Model, Recoverable, list_budget_names
 from kubeproof.conformance.interactive.screen import Progress
 from kubeproof.conformance.interactive.spaces import Space
-from kubeproof.conformance.run.english import format_step_count, shortened
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.names import explain_unknown_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.settings.names import explain_unknown_key
+from kubeproof.conformance.run.text.english import format_step_count, shortened
 from kubeproof.conformance.scenarios.scenario import SIZE_MAX
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.unbounded import KINDS
 

@@ -24,12 +24,12 @@ from kubeproof.conformance.interactive.presenter import EnabledStep, Presenter, 
 from kubeproof.conformance.interactive.screen import Choice, Frame, Goal, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.search import STATES_MAX, Search, SearchResult, choose_budgets
 from kubeproof.conformance.interactive.views.parts import View, mark_changes
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.output_kinds import RUN
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import RUN
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.by_hand import STEPS_MAX, MoveNumber, UnboundedModel, make_missing_step_error, parse_path
 from kubeproof.conformance.scenarios.scenario import Scenario

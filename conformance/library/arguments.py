@@ -14,9 +14,9 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.commands.execution import Execution, connect_to_ray
-from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert
 
 Path = str | os.PathLike[str]
 Names = str | Iterable[str]

@@ -26,8 +26,8 @@ from kubeproof.conformance.library.outcomes import (
     run_jobs,
 )
 from kubeproof.conformance.operators.options import PATIENCE_S, split_command
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 def conform(

@@ -21,7 +21,7 @@ from kubeproof.conformance.library.arguments import (
     read_arguments,
 )
 from kubeproof.conformance.library.outcomes import Explored, Outcomes, run_as_one, run_jobs
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model

@@ -12,8 +12,8 @@ from kubeproof.conformance.commands.failover.options import DEFAULTS as FAILOVER
 from kubeproof.conformance.commands.failover.options import FailoverOptions
 from kubeproof.conformance.library.arguments import Path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Explored, Outages, Outcomes, Timed, run_as_one, run_jobs
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 @overload

@@ -39,7 +39,7 @@ from kubeproof.conformance.library.outcomes import (
     make_outcome,
     run_as_one,
 )
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 STEPS_OF_SPECIFICATION = 10_000
 """`simulate` takes as many steps of a specification as of Raft, unlike the command."""

@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.operator.options import OperatorOptions
 from kubeproof.conformance.library.arguments import Names, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Tested, run_as_one
 from kubeproof.conformance.operators.options import PATIENCE_S, split_command
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 def operator(

@@ -1,8 +1,8 @@
 """The objects that the library's functions return, such as `Checked` from `kubeproof.check`.
 
 An outcome is the public, frozen view of an engine's Result: the most useful fields of `--json`, with defaults for absent ones.
-That keeps the internal types in run/details/ free to change. It prints as on the command line, in colour in a notebook, and
-a test can assert it. `require` does the same, and fails with the problems.
+That keeps the internal types in run/results/details/ free to change. It prints as on the command line, in colour in a notebook,
+and a test can assert it. `require` does the same, and fails with the problems.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.report.presenter import AnyPresenter, Presenter
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.exploration import WorkloadSearch
-from kubeproof.conformance.run.details.failover import Excess, OutageTimes
-from kubeproof.conformance.run.details.story import ObjectStory
-from kubeproof.conformance.run.details.timing import FailoverTimes
-from kubeproof.conformance.run.properties import require_properties
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import SEVERITY, Verdict
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.exploration import WorkloadSearch
+from kubeproof.conformance.run.results.details.failover import Excess, OutageTimes
+from kubeproof.conformance.run.results.details.story import ObjectStory
+from kubeproof.conformance.run.results.details.timing import FailoverTimes
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import SEVERITY, Verdict
+from kubeproof.conformance.run.settings.properties import require_properties
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}

@@ -28,8 +28,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from kubeproof.conformance.run.platforms import UNSUPPORTED, is_supported
-from kubeproof.conformance.run.terminal import escape
+from kubeproof.conformance.run.process.platforms import UNSUPPORTED, is_supported
+from kubeproof.conformance.run.text.terminal import escape
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.background import Cluster
@@ -60,7 +60,7 @@ def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
     """A new cluster with RBAC in this process, to which KUBECONFIG points. Its Run is checked after the test."""
     _require_support()
     from kubeproof.conformance.library.served import serve
-    from kubeproof.conformance.run.result import InvalidInput
+    from kubeproof.conformance.run.results.result import InvalidInput
     from kubeproof.conformance.serve.background import IN_CLUSTER
 
     marker = request.node.get_closest_marker("kubeproof_cluster", pytest.mark.kubeproof_cluster.mark)
@@ -81,7 +81,7 @@ def kubeproof_drive(request: pytest.FixtureRequest) -> Callable[..., None]:
     _require_support()
     from kubeproof.conformance.library.lockstep import Deviation
     from kubeproof.conformance.library.spec_machine import run_machine, spec_machine
-    from kubeproof.conformance.run.result import InvalidInput
+    from kubeproof.conformance.run.results.result import InvalidInput
 
     def drive(spec: Specification | str | Path, driver: Callable[..., Any], **options: Any) -> None:
         if isinstance(spec, str | Path):
@@ -99,7 +99,7 @@ def kubeproof_design(request: pytest.FixtureRequest) -> Callable[..., None]:
     """A function with the arguments of `kubeproof.verify_design`, which fails the test unless all its checks hold."""
     _require_support()
     from kubeproof.conformance.library.repository import verify_design
-    from kubeproof.conformance.run.result import InvalidInput
+    from kubeproof.conformance.run.results.result import InvalidInput
 
     def verify(design: str | Path, *logs: str | Path, samples: str | Path | None = None, **options: Any) -> None:
         paths = [_locate_file(request.node, log) for log in logs]
@@ -155,7 +155,7 @@ def _check_traces(test: pytest.Function, paths: list[Path], format_: str | None 
     from kubeproof.conformance.commands.configured_folder import find_nearest
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.library.outcomes import has_property
-    from kubeproof.conformance.run.result import InvalidInput
+    from kubeproof.conformance.run.results.result import InvalidInput
 
     try:
         project = read_project(find_nearest(test.path.parent) or test.config.rootpath)

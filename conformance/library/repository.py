@@ -10,8 +10,8 @@ from kubeproof.conformance.commands.verify.job import Verification, check_shippe
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.library.arguments import Names, Path, format_path, list_names, open_execution, read_arguments
 from kubeproof.conformance.library.outcomes import Outcome, Outcomes, make_ci_outcome
-from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.verdict import exit_code
+from kubeproof.conformance.run.results.verdict import exit_code
+from kubeproof.conformance.run.settings.releases import GivenRelease, check_release
 
 
 def verify(

@@ -17,11 +17,11 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.library.functions import check
-from kubeproof.conformance.run.output_kinds import RUN
-from kubeproof.conformance.run.releases import GivenRelease, choose_release
-from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.disk.output_kinds import RUN
+from kubeproof.conformance.run.disk.replacing import Input, Output, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.releases import GivenRelease, choose_release
 from kubeproof.conformance.serve import NODES_MAX
 from kubeproof.conformance.serve.feature_gates import has_coordinated_election
 

@@ -20,8 +20,8 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule, run_sta
 from kubeproof.conformance.check.specification import open_specification
 from kubeproof.conformance.library.arguments import Names, Path, list_names
 from kubeproof.conformance.library.lockstep import Attempt, Lockstep
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.validation.events import NOTHING, Header, Named
 from kubeproof.conformance.validation.instances import make_header
 from kubeproof.conformance.validation.interpreter import Interpreter

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.library.arguments import Path, Setting, locate_function
-from kubeproof.conformance.run.releases import GivenRelease, spell_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import GivenRelease, spell_release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.system import Model

@@ -82,15 +82,15 @@ from kubeproof.conformance.manifests.review.risks import FACTS, OBJECTS_ACCEPTED
 from kubeproof.conformance.manifests.review.traffic import HAZARDS
 from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import join_with_and
+from kubeproof.conformance.run.text.progress import show_position
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to

@@ -15,10 +15,10 @@ from typing import Literal, NamedTuple
 
 from kubeproof.conformance.manifests.model.causes import CAUSE_PREFIX, Cause
 from kubeproof.conformance.manifests.model.cluster.obstacles import Obstacle
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Literal
 
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

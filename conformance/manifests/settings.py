@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import Assignments
 

@@ -25,7 +25,7 @@ from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.nodes.raftos import Raftos
 from kubeproof.conformance.nodes.raftos.release import RELEASE
 from kubeproof.conformance.nodes.reference import Reference, list_reference_options
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.model.member import CHANGE, COMPACT, TRANSFER
 
 REFERENCE = "reference"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 
 CAUSE_LENGTH_MAX = 80
 

@@ -28,9 +28,9 @@ from kubeproof.conformance.nodes.known_fields import (
     explain_unknown_field,
 )
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP, TIKV, Program
-from kubeproof.conformance.run.cache import locate_cache_folder
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.progress import show_progress
 
 BUILDS_KEPT = 20
 """For each library. Every edit of a checkout makes a new build, of about 10 MB."""

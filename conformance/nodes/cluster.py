@@ -42,7 +42,7 @@ from kubeproof.conformance.nodes.node import (
     State,
 )
 from kubeproof.conformance.nodes.node import Event as NodeEvent
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 BREAK = "break"
 BREAKS = "breaks"

@@ -14,8 +14,8 @@ import msgspec
 
 from kubeproof.conformance.nodes import protocol
 from kubeproof.conformance.nodes.process import Process, format_line
-from kubeproof.conformance.run.ndjson import explain_validation_error, measure_nesting
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error, measure_nesting
+from kubeproof.conformance.run.results.result import InvalidInput
 
 OBSERVE = protocol.encode_canonically(protocol.Observe())
 

@@ -23,9 +23,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
-from kubeproof.conformance.run.cache import locate_cache_folder
-from kubeproof.conformance.run.children import start_command
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
+from kubeproof.conformance.run.process.children import start_command
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 COMPILER_ERROR = re.compile(r"\S+\.(go|rs):\d+(:\d+)?: (?!warning)")
 

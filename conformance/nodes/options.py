@@ -12,8 +12,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import fields
 
 from kubeproof.conformance.nodes.protocol import COUNT_MAX, Option
-from kubeproof.conformance.run.names import explain_unknown_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_key
 from kubeproof.conformance.systems.raft.model.setup import Setup
 
 ENVIRONMENT_SETTINGS = (

@@ -17,11 +17,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO
 
-from kubeproof.conformance.run.children import Watchdog
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.interruption import defer_signals
-from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.children import Watchdog
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.process.orphans import signal_group
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.raft.trace.violation import shortened
 
 LINE_BYTES_MAX = 1 << 20

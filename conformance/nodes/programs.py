@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.nodes.installed import CannotBeInstalled, create_staging_folder, run_installer
-from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
 
 
 class Toolchain(NamedTuple):

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from kubeproof.conformance.explore.system import Local, Property, Recoverable
 from kubeproof.conformance.nodes.member import Member, Panicked
 from kubeproof.conformance.nodes.node import Entry, Observed, Role
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 Observe = Callable[[Member], Observed]
 

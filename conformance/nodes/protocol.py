@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, Optional
 
 from msgspec import Meta, Struct, field, json
 
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 VERSION = 1
 STANDARD_EVENTS = ("campaign", "heartbeat", "propose", "restart")

@@ -20,12 +20,12 @@ from msgspec import Raw, Struct, json
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.encoding import convert_event, decode_message, encode_message
 from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, encode_reference_outcome
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.model.client import READ, Ask
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.setup import Setup

@@ -22,7 +22,7 @@ from kubeproof.conformance.nodes.member import Member, Panicked
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.nodes.node import Sent
 from kubeproof.conformance.nodes.translation import convert_sent, encode_delivery_call, encode_event_call
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 WAYS = 5
 """The number of random paths."""

@@ -14,8 +14,8 @@ import yaml
 
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.properties import GROUP_ID
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.results.result import InvalidInput
 
 OPTION = "--accept"
 KEY = "accept"

@@ -60,16 +60,16 @@ from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import IRREVERSIBLE, NEVER_CALLED, NO_EXIT, find_acceptance, make_group_id
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.details.campaign import DesignCoverage, KnownHazard
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.findings import Excuse, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.unfinished import Unfinished, hash_input, hash_program
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unfinished import Unfinished, hash_input, hash_program
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.details.campaign import DesignCoverage, KnownHazard
+from kubeproof.conformance.run.results.findings import Excuse, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.workers.processes import Processes
 
 REPLAY_PATIENCE = 4

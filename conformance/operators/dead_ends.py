@@ -9,8 +9,8 @@ from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.oracles import HOW_TO_ALLOW, format_harmful_denials
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.reconciles import HOW_TO_DEFINE, UNKNOWN_KIND
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.place import Place
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
 
 if TYPE_CHECKING:

@@ -42,12 +42,12 @@ from kubeproof.conformance.operators.harness.record import (
 )
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, is_file_name
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.campaign import DesignCoverage
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.findings import Excuse, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.campaign import DesignCoverage
+from kubeproof.conformance.run.results.findings import Excuse, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.logs.facts.owners import COLLECTOR
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.writes import identify_actor

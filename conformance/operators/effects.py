@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.record import Key, Witness
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.properties import DOUBTS, PROPERTIES, make_group_id
 from kubeproof.conformance.operators.states import OF_SETUP
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
 
 Effect = Finding[Key, Difference | Witness]
 

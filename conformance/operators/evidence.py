@@ -21,7 +21,7 @@ from kubeproof.conformance.operators.properties import (
     STAYS_FAILED,
 )
 from kubeproof.conformance.operators.states import Normaliser
-from kubeproof.conformance.run.english import join_with_and, shortened
+from kubeproof.conformance.run.text.english import join_with_and, shortened
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, finalizers, is_deleted
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object

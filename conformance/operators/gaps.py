@@ -26,10 +26,10 @@ from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import NOT_REPLAYED, WITHOUT_FAULT
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
-from kubeproof.conformance.run.place import Place
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind, Limit
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
 

@@ -23,10 +23,10 @@ from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import UNWATCHED, format_difference_value, format_harmful_denials
 from kubeproof.conformance.operators.states import format_field_path
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
-from kubeproof.conformance.run.english import join_with_and, shortened
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.campaign import CampaignEvent, FailureGroup
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import join_with_and, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import Target, compose_sentence, describe_object_change
 

@@ -19,7 +19,7 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, HandlerRun,
 from kubeproof.conformance.operators.kopf_notes import read_progress
 from kubeproof.conformance.operators.properties import KEEPS_FAILING
 from kubeproof.conformance.operators.reconciles import HOW_TO_WAIT, concerns, is_gone, is_overdue
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 
 ADVICE = f"correct the handler; {HOW_TO_WAIT}"
 

@@ -33,7 +33,7 @@ from kubeproof.conformance.operators.properties import (
 )
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import Normaliser
-from kubeproof.conformance.run.english import format_count, join_with_and, shortened
+from kubeproof.conformance.run.text.english import format_count, join_with_and, shortened
 from kubeproof.impl.apiserver.strategy import Object
 
 READY_COLUMN = re.compile(r"""conditions\[\?\(@\.type *== *["']Ready["']\)\]""")

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from kubeproof.conformance.operators.harness.inputs import OwnContainer
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import require_address
 from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization

@@ -52,9 +52,9 @@ from kubeproof.conformance.operators.properties import (
     STANDBY_IS_AVAILABLE,
     STANDBY_TAKES_OVER,
 )
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding, apply_excuses
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Finding, apply_excuses
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 from kubeproof.impl.apiserver.strategy import Object
 

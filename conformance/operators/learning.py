@@ -52,11 +52,11 @@ from kubeproof.conformance.operators.properties import (
 )
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.campaign import DesignCoverage
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.campaign import DesignCoverage
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SAMPLES_MAX = 24
 ERRORS = frozenset({KEEPS_FAILING, NEVER_CONNECTS})

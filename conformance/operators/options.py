@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
 
 PATIENCE_S = 5.0

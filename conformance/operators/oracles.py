@@ -53,7 +53,7 @@ from kubeproof.conformance.operators.states import (
     format_field_path,
     has_timed_template,
 )
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.confidential import WHOLE_PLACEHOLDER, Concealer
 
 NAMED = 2

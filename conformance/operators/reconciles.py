@@ -24,7 +24,7 @@ from kubeproof.conformance.operators.evidence import FAILURES_MIN, drop_numbers,
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, ReconcileError, Record, RecordedWrite
 from kubeproof.conformance.operators.observation import get_written_object
 from kubeproof.conformance.operators.properties import KEEPS_FAILING
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 
 FIRST_DELAY_S = 0.005

@@ -43,9 +43,12 @@ from kubeproof.conformance.operators.oracles import format_denied_request
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.properties import HOW_TO_ASSERT, narrow_id
 from kubeproof.conformance.operators.unexercised import describe_unexercised
-from kubeproof.conformance.run.acceptance import is_accepting, make_key, try_accept
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.campaign import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import MARK
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.campaign import (
     AcceptedEffect,
     CampaignDetails,
     DeniedRequest,
@@ -54,17 +57,14 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
     ReachedLimit,
 )
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count, join_with_and, shortened
-from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.output_kinds import MARK
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, try_accept
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_count, join_with_and, shortened
+from kubeproof.conformance.run.text.terminal import escape
 from kubeproof.conformance.workers.executor import WorkerLost
 
 KIND = "operator"

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.operators.harness.record import Record
 from kubeproof.conformance.operators.installation import find_defined
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
 from kubeproof.impl.apiserver.strategy import Object

@@ -15,9 +15,9 @@ from kubeproof.conformance.outages.inputs.lasting import LASTING
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET
 from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.failover import LONG_OUTAGE, STUCK_CLIENTS, TWO_LEADERS
-from kubeproof.conformance.run.failures import OUTAGES, name_failure
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.failover import LONG_OUTAGE, STUCK_CLIENTS, TWO_LEADERS
+from kubeproof.conformance.run.settings.failures import OUTAGES, name_failure
 from kubeproof.conformance.systems.kubernetes.invariants.presence import collect_kinds, demand_invariant, has_subject
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

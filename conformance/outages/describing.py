@@ -12,7 +12,7 @@ from kubeproof.conformance.outages.advice.caveats import list_assumptions
 from kubeproof.conformance.outages.inputs.readers.facts import Tree, Value
 from kubeproof.conformance.outages.inputs.records import KUBELET, Process
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import PlaneLayout, ProcessLayout
+from kubeproof.conformance.run.results.details.failover import PlaneLayout, ProcessLayout
 
 HEAD = "# Your cluster as kubeproof reads it, with the origin of each value. To check it, run the command without --describe."
 UNREAD = "# Not modelled, so a check may end as UNKNOWN:"

@@ -27,9 +27,9 @@ from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 from kubeproof.conformance.outages.objections import Objection
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import SIMULATED_MAX_S, simulate
-from kubeproof.conformance.run.details.failover import TWO_LEADERS, Concern, TwoLeaders
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.failover import TWO_LEADERS, Concern, TwoLeaders
+from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_longest_work
 
 ROLLOUT_COMPLETES = "rollout-completes"

@@ -13,11 +13,11 @@ from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.records import ENDPOINT
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import Excess
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.failover import Excess
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
 
 

@@ -77,24 +77,24 @@ from kubeproof.conformance.outages.skew import (
     list_skew_concerns,
 )
 from kubeproof.conformance.outages.unneeded import warn_of_unneeded
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.decision import Account, Decision, decide, report_gap
-from kubeproof.conformance.run.details.failover import (
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.decision import Account, Decision, decide, report_gap
+from kubeproof.conformance.run.results.details.failover import (
     STEPS_ACCEPTED,
     FailoverDetails,
     MissingPods,
     Outage,
     OutageTimes,
 )
-from kubeproof.conformance.run.english import format_count, shortened
-from kubeproof.conformance.run.failures import OUTAGES, name_failure
-from kubeproof.conformance.run.findings import Finding, accept
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.findings import Finding, accept
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import OUTAGES, name_failure
+from kubeproof.conformance.run.settings.unmet import report_unmet
+from kubeproof.conformance.run.text.english import format_count, shortened
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.invariants.presence import demand_invariant
 
 KIND = "failover"

@@ -24,10 +24,10 @@ from kubeproof.conformance.outages.inputs.records import ELECTED, KUBELET, Healt
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 from kubeproof.conformance.outages.inputs.versions import VERSIONED, list_version_keys
 from kubeproof.conformance.outages.upgrades import changes_versions, list_stages
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.failover import Concern
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.failover import Concern
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 VERSION_SKEW = "version-skew"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import Concern, FailoverDetails
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.failover import Concern, FailoverDetails
+from kubeproof.conformance.run.results.result import Result
 
 FIX = "remove it, since it would hide an outage if that came back"
 

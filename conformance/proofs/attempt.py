@@ -8,12 +8,12 @@ from __future__ import annotations
 from copy import copy
 from dataclasses import dataclass, field, replace
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 @dataclass(slots=True)

@@ -11,7 +11,7 @@ from functools import cache
 from msgspec import UNSET
 
 from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
-from kubeproof.conformance.run.details.proof import NamedHypothesis
+from kubeproof.conformance.run.results.details.proof import NamedHypothesis
 from kubeproof.models import catalogue
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.links import Link

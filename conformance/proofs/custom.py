@@ -45,15 +45,15 @@ from kubeproof.conformance.proofs.work import (
     ProofOptions,
     list_controls,
 )
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
-from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.evidence import Evidence, EvidenceDetails
+from kubeproof.conformance.run.results.details.proof import MutantDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.workers.executor import InProcess
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models import catalogue

@@ -22,10 +22,10 @@ from kubeproof.conformance.explore.own_file import File
 from kubeproof.conformance.proofs.recording.loader import WatchedFile
 from kubeproof.conformance.proofs.recording.settings import assume_constant
 from kubeproof.conformance.proofs.undecorated import find_skipped_declaration, find_undecorated
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import require_known, suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known, suggest_similar
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.models.logic.deadline import check_time
 from kubeproof.models.logic.hypotheses import Hypothesis, select_named
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed

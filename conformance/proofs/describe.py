@@ -19,7 +19,7 @@ from kubeproof.conformance.proofs.chain import (
 )
 from kubeproof.conformance.proofs.notation import explain_notation, format_assignment, format_formula, format_update, list_updates
 from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
-from kubeproof.conformance.run.details.proof import group_hypotheses, warn_of_fixes, warn_of_unmet
+from kubeproof.conformance.run.results.details.proof import group_hypotheses, warn_of_fixes, warn_of_unmet
 from kubeproof.models.catalogue import THEOREM
 from kubeproof.models.guards import get_guard_sentence
 from kubeproof.models.logic import Hypothesis

@@ -35,11 +35,11 @@ from kubeproof.conformance.proofs.design_results import (
     start_claim,
 )
 from kubeproof.conformance.proofs.work import EVERY_ACTION
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.proof import STOPS_WRITING, DesignRemedy
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.proof import STOPS_WRITING, DesignRemedy
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.prover import Opinion

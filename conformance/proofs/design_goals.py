@@ -18,8 +18,8 @@ from kubeproof.conformance.proofs.design_results import (
     start_attempt,
     start_claim,
 )
-from kubeproof.conformance.run.details.proof import STOPS_WRITING, DesignRemedy
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.details.proof import STOPS_WRITING, DesignRemedy
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.models.logic.formulas import Not
 from kubeproof.models.logic.specification import Strength
 from kubeproof.models.typed_store.assumptions import list_assumptions

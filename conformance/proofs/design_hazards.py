@@ -14,8 +14,8 @@ from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.proofs.design_goals import add_ending
 from kubeproof.conformance.proofs.design_results import add_evidence, add_run, add_violation
-from kubeproof.conformance.run.details.proof import DesignHazard
-from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.results.details.proof import DesignHazard
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.models.typed_store.convergence.calm import Moment
 from kubeproof.models.typed_store.convergence.roles import list_active, list_removals
 from kubeproof.models.typed_store.convergence.stalls import Stall

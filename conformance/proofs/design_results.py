@@ -7,8 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.proofs.prove import make_proof_details
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails, SpecificationState, StoryRequest
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.proof import NamedHypothesis, ProofDetails, SpecificationState, StoryRequest
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.typed_store import story
 from kubeproof.models.typed_store.convergence.story import list_crashes

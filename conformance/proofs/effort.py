@@ -10,10 +10,10 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 GROWTH = 4
 """Each round has so many times the budgets of the one before."""

@@ -1,4 +1,4 @@
-"""Keeps the proofs of the shipped specifications in the cache (run/kept.py), at two levels.
+"""Keeps the proofs of the shipped specifications in the cache (run/disk/kept.py), at two levels.
 
 - The outcomes of one specification depend on the prover, on its hints, and on its module with those that this imports. So after
   an edit, the solver gets only the obligations and controls of what rests on the edited file.
@@ -19,11 +19,11 @@ from pathlib import Path
 
 from kubeproof.conformance.explore.dependencies import find_direct_imports
 from kubeproof.conformance.proofs.work import PROVER, SOLVER, Control, ControlOutcome, ProofOptions, get_task
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.kept import Entry
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unfinished import PACKAGE, has_program_changed
+from kubeproof.conformance.run.disk.kept import Entry
+from kubeproof.conformance.run.disk.unfinished import PACKAGE, has_program_changed
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.models.catalogue import LINKS
 from kubeproof.models.logic.prover import Outcome, Task
 from kubeproof.models.logic.unbounded import Status

@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import NoReturn
 
-from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.gaps import Limit
 from kubeproof.models.logic.deadline import BACKSTOP_S, limit_time
 
 

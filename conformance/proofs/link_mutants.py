@@ -12,11 +12,11 @@ from dataclasses import replace
 
 from kubeproof.conformance.proofs.chain import list_omissions
 from kubeproof.conformance.proofs.work import SOLVER
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.proof import MutantDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.logic.links import Link
 
 

@@ -27,13 +27,13 @@ from kubeproof.conformance.proofs.work import (
     load_specification,
     run_resumably,
 )
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide, report_gap
+from kubeproof.conformance.run.results.details.proof import MutantDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.harmless import list_harmless
 from kubeproof.models.logic import hints

@@ -17,12 +17,12 @@ from typing import Annotated, Any
 
 from msgspec import Meta, Struct, to_builtins
 
-from kubeproof.conformance.run.details.proof import ProofDetails, SpecificationState
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.outputs import make_evidence_folder
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.results.details.proof import ProofDetails, SpecificationState
 from kubeproof.conformance.run.run import SPECIFICATION, Event, Header, write_run
-from kubeproof.conformance.run.story import Remark, Story, number_steps
+from kubeproof.conformance.run.text.english import format_step_count
+from kubeproof.conformance.run.text.story import Remark, Story, number_steps
 from kubeproof.models.logic.counterexamples import Counterexample
 from kubeproof.models.logic.formulas import Variable, name_of
 from kubeproof.models.logic.lassos import Lasso

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 
-from kubeproof.conformance.run.details.proof import Need
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.proof import Need
 from kubeproof.models.logic.fair_runs import search_lasso
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.logic.necessity import find_needed, list_declared_unmet

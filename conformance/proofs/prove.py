@@ -45,11 +45,11 @@ from kubeproof.conformance.proofs.work import (
     load_specification,
     run_proof_tasks,
 )
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.formulas import TRUE
 from kubeproof.models.logic.hints import Hints

@@ -13,8 +13,8 @@ from kubeproof.conformance.proofs import narration
 from kubeproof.conformance.proofs.attempt import Attempt
 from kubeproof.conformance.proofs.limits import apply_limits
 from kubeproof.conformance.proofs.work import WITNESS_S
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic.reachable import Searches, ViolatingRun, find_violation
 from kubeproof.models.logic.satisfiable import violation

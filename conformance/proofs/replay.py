@@ -17,14 +17,14 @@ import msgspec
 from kubeproof.conformance.proofs import narration
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.proofs.limits import apply_limits
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.results.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.story import Remark, Story, join_remarks, number_steps
+from kubeproof.conformance.run.text.story import Remark, Story, join_remarks, number_steps
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
 from kubeproof.models.logic.formulas import Function, Integer, Real, Relation, Sort, Variable
 from kubeproof.models.logic.grounded import list_universes

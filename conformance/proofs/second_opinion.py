@@ -9,8 +9,8 @@ from __future__ import annotations
 from importlib.util import find_spec
 from math import ceil
 
-from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.logic.deadline import Timeout
 
 WORK_PER_S = 100_000

@@ -14,10 +14,10 @@ from pathlib import Path
 
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.proofs.work import load_specification
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.output_kinds import TLA
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import TLA
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.logic.formulas import LanguageError
 from kubeproof.models.logic.specification import Property, Specification
 from kubeproof.models.logic.theorems import Theorem

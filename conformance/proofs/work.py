@@ -20,11 +20,11 @@ from kubeproof.conformance.proofs.chain import find_link
 from kubeproof.conformance.proofs.custom_file import import_specification, is_file_name
 from kubeproof.conformance.proofs.limits import apply_limits
 from kubeproof.conformance.proofs.releases import DEFAULT_RELEASES, Releases
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.unfinished import Unfinished, hash_program
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unfinished import Unfinished, hash_program
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.executor import Executor, InProcess
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models import catalogue

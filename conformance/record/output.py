@@ -18,10 +18,10 @@ from io import FileIO
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from kubeproof.conformance.run.files import overwrite
-from kubeproof.conformance.run.outputs import SCRATCH_PREFIX
-from kubeproof.conformance.run.replacing import find_descriptor
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import overwrite
+from kubeproof.conformance.run.disk.outputs import SCRATCH_PREFIX
+from kubeproof.conformance.run.disk.replacing import find_descriptor
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class CannotBeWritten(Exception):

@@ -17,8 +17,8 @@ from kubeproof.conformance.explore.counterexample import Way
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action as ModelAction
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.exploration import RefinementCounts
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
 from kubeproof.models.logic.formulas import Integer, Real, Variable

@@ -18,8 +18,8 @@ from importlib.util import find_spec
 from typing import BinaryIO
 
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 def require_extra() -> None:

@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from msgspec import Struct, structs
 
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.evidence import Edit, Place
+from kubeproof.conformance.run.results.details.evidence import Edit, Place
 
 
 class Fix(Struct, frozen=True, omit_defaults=True):

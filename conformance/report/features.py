@@ -7,11 +7,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.features import AcceptedDifferences, Feature, Support
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.features import AcceptedDifferences, Feature, Support
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import join_names
 
 
 def tabulate_features(features: Iterable[Feature]) -> Table:

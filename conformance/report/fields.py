@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails, RejectionDetails
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.evidence import Evidence, EvidenceDetails, RejectionDetails
+from kubeproof.conformance.run.results.result import Result
 
 
 def get_line(result: Result) -> int | None:

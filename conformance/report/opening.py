@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_step_count
 
 AFTER_RANDOM_WALKS = "search a small size exhaustively, since random steps can only find violations"
 

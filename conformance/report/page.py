@@ -25,11 +25,11 @@ from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.screen import LINES_MAX, format_last_line, name_place, state_fix
 from kubeproof.conformance.report.templates import build_environment
 from kubeproof.conformance.report.together import diagnose_all, has_failed
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import ExploredHazard
-from kubeproof.conformance.run.details.manifests import ManifestViolation
-from kubeproof.conformance.run.properties import format_property_counts
-from kubeproof.conformance.run.verdict import SEVERITY
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.exploration import ExploredHazard
+from kubeproof.conformance.run.results.details.manifests import ManifestViolation
+from kubeproof.conformance.run.results.verdict import SEVERITY
+from kubeproof.conformance.run.settings.properties import format_property_counts
 
 FOLDER = Path(__file__).parent
 

@@ -29,11 +29,11 @@ from kubeproof.conformance.report.history import (
     read_history,
 )
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import SpecificationState
-from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.proof import SpecificationState
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import SPECIFICATION
+from kubeproof.conformance.run.text.renaming import Renaming
 
 LABELS = (LABEL, "verb", "op", "method", "code")
 """The arguments that say more about an event than its action, which is the same for all requests."""

@@ -16,17 +16,17 @@ from kubeproof.conformance.report import opening, problems
 from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, Table, merge, name_input
 from kubeproof.conformance.report.fields import get_evidence, get_line, get_rejection
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Limit, name_reached_limits
-from kubeproof.conformance.run.properties import format_property_counts, list_unchecked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.evidence import Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.results.gaps import Limit, name_reached_limits
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import format_property_counts, list_unchecked
+from kubeproof.conformance.run.text.english import format_count
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture
-    from kubeproof.conformance.run.details.exploration import ExploredHazard
+    from kubeproof.conformance.run.results.details.exploration import ExploredHazard
 
 DetailsT_co = TypeVar("DetailsT_co", bound=Details, covariant=True)
 

@@ -6,10 +6,10 @@ from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Place
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard, Place
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_unchecked
 
 FEW_NAMES = 5
 """A line that starts with more ids than this hides what it says about them."""

@@ -10,10 +10,10 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.report.history import LABEL, SENTENCE, History
-from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Rejected
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.systems.raft.facts.events import ENTRIES_SHOWN
 from kubeproof.conformance.systems.raft.formats import open_run

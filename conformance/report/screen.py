@@ -24,7 +24,7 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading, format_heading, paint
 from kubeproof.conformance.report.lines import hang, indent, keep_whole, make_printable
 from kubeproof.conformance.report.tables import tabulate
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
 
 MARGIN = 8
 """The column in which the text after a label starts."""

@@ -15,9 +15,9 @@ from http import HTTPStatus
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.report.history import History
-from kubeproof.conformance.run.details.proof import StoryRequest
-from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.run.results.details.proof import StoryRequest
 from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import Object

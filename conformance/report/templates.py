@@ -15,7 +15,7 @@ import jinja2
 from jinja2 import Environment, FileSystemBytecodeCache, FileSystemLoader, StrictUndefined
 from jinja2.bccache import Bucket
 
-from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
 
 
 def build_environment(folders: Sequence[Path]) -> Environment:

@@ -14,7 +14,7 @@ from kubeproof.conformance.report.features import diagnose_acceptance
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.presenter import AnyPresenter, list_joint_counts
 from kubeproof.conformance.report.screen import format_screen
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.settings.releases import choose_release
 
 
 def diagnose_all(presenters: Sequence[AnyPresenter], *, is_named: bool = False) -> Diagnosis:

@@ -16,10 +16,10 @@ from typing import Any, NamedTuple
 import yaml
 from msgspec import structs
 
-from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, conceal
 
 FILE_BYTES_MAX = 2 << 20

@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterator
 from math import ceil, inf
 from pathlib import Path
 
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.machine import MORE_MEMORY, find_memory_cap, list_control_groups
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.machine import MORE_MEMORY, find_memory_cap, list_control_groups
 
 CAP_INTERVAL_S = 0.05
 """How often a process looks at the memory of its container, which takes too long for every check."""

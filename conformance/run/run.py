@@ -13,12 +13,12 @@ from typing import Annotated, Any, Literal, Protocol
 
 from msgspec import Meta, Struct, field, json
 
-from kubeproof.conformance.run.duplicate_keys import require_single_keys
-from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.duplicate_keys import require_single_keys
+from kubeproof.conformance.run.reading.format import CheckedTrace, Checker, Format, Reader
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, read_blocks, split_first_line
+from kubeproof.conformance.run.reading.signatures import Signature
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SPECIFICATION = "specification"
 """The system in the header of a counterexample of `kubeproof prove`."""

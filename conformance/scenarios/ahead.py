@@ -11,11 +11,11 @@ from itertools import groupby
 
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.process.internal_errors import keep_traceback
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
 from kubeproof.conformance.workers.processes import Processes, make_local_executor
 

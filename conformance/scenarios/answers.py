@@ -14,9 +14,9 @@ from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.system import Action, Event, Model, Property
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.settings.configuration import convert
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.election_answers import ElectionAnswers
 from kubeproof.conformance.scenarios.scenario import Scenario

@@ -21,7 +21,7 @@ from kubeproof.conformance.explore import plain
 from kubeproof.conformance.explore.plain import GlobalState, Reached
 from kubeproof.conformance.explore.system import DROP, DUPLICATE, Model, System
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.coordinated_election.steps import Election
 from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster

@@ -28,13 +28,13 @@ from kubeproof.conformance.nodes.observable import Pairs
 from kubeproof.conformance.nodes.options import collect_all_options, refuse
 from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.random_walks import RandomWalks, remove_bounds, start_members
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.scenarios.demands import demand_budgets, demand_settings, find_used_settings
 from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, list_stated, load
 from kubeproof.conformance.systems.raft.model.model import build_raft_model

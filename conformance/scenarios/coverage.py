@@ -14,9 +14,9 @@ from kubeproof.conformance.explore.plain import generate_successors, make_initia
 from kubeproof.conformance.explore.predicates import get_arity
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Eventually, Model, Property, Recoverable
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.run.acceptance import read_property
-from kubeproof.conformance.run.details.exploration import ExploredScenario, SearchBound
-from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.results.details.exploration import ExploredScenario, SearchBound
+from kubeproof.conformance.run.settings.acceptance import read_property
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
 

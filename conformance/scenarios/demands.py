@@ -19,9 +19,9 @@ from kubeproof.conformance.explore.plain import list_joint_parts
 from kubeproof.conformance.explore.system import DROP, DUPLICATE, Event, Model, list_budget_names
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.refinement.goals import list_theorems
-from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.findings import SearchAccount
 from kubeproof.conformance.scenarios.own_model import is_own

@@ -17,22 +17,22 @@ from kubeproof.conformance.designs.exploration.outcome import Found, Outcome, su
 from kubeproof.conformance.designs.exploration.users import is_creation
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.proofs.design_refutations import list_refuted
-from kubeproof.conformance.run.collector import exempt_if_large
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import (
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.collector import exempt_if_large
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.exploration import (
     DesignViolation,
     ExplorationDetails,
     ExploredDesign,
     ExploredHazard,
     RefusedStep,
 )
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.story import number_steps
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_step_count
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Counterexample, How, collect_statistics, save_counterexample
 from kubeproof.conformance.scenarios.own_design import DesignScenario, OwnDesign, import_design

@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.explore.routes import UNREACHED, Adjacency, Numbers, Routes, split_edges
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.results.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.systems.coordinated_election.properties import PERMANENT
 from kubeproof.conformance.systems.coordinated_election.steps import ALL_FAULTS, BUDGET

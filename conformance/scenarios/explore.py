@@ -37,10 +37,14 @@ from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
-from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.kept import Entry
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.exploration import (
     ExplorationDetails,
     ExploredHazard,
     ExploredViolation,
@@ -49,18 +53,14 @@ from kubeproof.conformance.run.details.exploration import (
     RefinementCounts,
     SlowOrder,
 )
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.kept import Entry
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_step_count
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
 from kubeproof.conformance.scenarios.demands import demand_budgets, demand_forbidden_goals, find_used

@@ -14,12 +14,12 @@ from dataclasses import replace
 from itertools import combinations_with_replacement
 from typing import NamedTuple
 
-from kubeproof.conformance.run.collector import collect_exempted, exempt_from_collector
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.collector import collect_exempted, exempt_from_collector
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.idle_settings import reject_idle_settings
 from kubeproof.conformance.scenarios.scenario import Scenario, list_stated, load

@@ -10,11 +10,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.explore.graph import Way

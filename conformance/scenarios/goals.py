@@ -20,8 +20,8 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.refinement.goals import UNDETERMINED, Outcome, check_goals, list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping
-from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.scenarios.coverage import Search
 
 AnyMapping = RefinementMap | StateMapping

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.gates import CONSISTENCY, name_consistency_gate
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import RETAIN, WORKLOADS

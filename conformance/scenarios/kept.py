@@ -1,4 +1,4 @@
-"""Keeps the results of searches of failovers in the cache (run/kept.py), with the Runs that they refer to.
+"""Keeps the results of searches of failovers in the cache (run/disk/kept.py), with the Runs that they refer to.
 
 Runs lie in temporary folders, or below `--out`. So an entry has their text, and each hit writes them into new folders.
 """
@@ -13,14 +13,14 @@ from pathlib import Path
 import msgspec
 from msgspec import structs
 
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.kept import Kept
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.kept import Kept
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 class PackedResult(msgspec.Struct):

@@ -31,10 +31,10 @@ from kubeproof.conformance.explore.system import (
     Taken,
     Transition,
 )
-from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
-from kubeproof.conformance.run.english import format_step_count
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
+from kubeproof.conformance.run.results.details.exploration import CodePlace, ExplorationDetails
+from kubeproof.conformance.run.text.english import format_step_count
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.executed import Executed, Line, Steps, record_path
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, SearchAccount

@@ -24,18 +24,18 @@ from kubeproof.conformance.nodes.long_runs.saving import Saved, write_long_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker
 from kubeproof.conformance.nodes.long_runs.story import describe_start, tell_story
 from kubeproof.conformance.nodes.options import validate_node_options
-from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key, omit_accepted, read_property
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.node import NodeDetails, NodeProblem
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.node import NodeDetails, NodeProblem
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key, omit_accepted, read_property
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.scenarios.node_searches import search_scenarios
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.conformance.workers.processes import map_in_order

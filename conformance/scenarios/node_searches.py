@@ -19,17 +19,17 @@ from kubeproof.conformance.nodes.options import collect_changed_options, refuse
 from kubeproof.conformance.nodes.process import ProgramFailed
 from kubeproof.conformance.nodes.properties import WITH_CAUSES
 from kubeproof.conformance.nodes.protocol import Option
-from kubeproof.conformance.run.acceptance import is_accepting, make_key
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.details.node import NodeDetails, NodeProblem
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.details.node import NodeDetails, NodeProblem
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.scenarios.demands import list_scenario_demands
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.findings import NOT_WITNESSED

@@ -15,9 +15,9 @@ from typing import cast
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Event, Model
-from kubeproof.conformance.run.details.exploration import SlowOrder
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, LimitReached, Limits
+from kubeproof.conformance.run.results.details.exploration import SlowOrder
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.overtaking import PROMPT, SKIPPING, Pace, judge_moves
 from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
 from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster

@@ -18,7 +18,7 @@ from kubeproof.conformance.designs.exploration.samples import Samples, read_samp
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import Scenario, forbid_hazards, validate_scenario
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.explore.own_file import shorten_value
 from kubeproof.conformance.explore.system import Event, Eventually, JointEvent, Model, Network, Property, Recoverable, Symmetry
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 
 SEQUENCES = {
     "component_names": str,

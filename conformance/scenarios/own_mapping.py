@@ -20,7 +20,7 @@ from kubeproof.conformance.explore.own_file import File, shorten_value
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, choose_specification, split_name
 from kubeproof.conformance.refinement.whole import StateMapping
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.logic.definitions import Majorities, Universes, add_definitions
 from kubeproof.models.logic.formulas import Apply, Element, Function, Real, Relation, Sort, Symbol
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed

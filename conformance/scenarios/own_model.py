@@ -21,8 +21,8 @@ from kubeproof.conformance.explore.own_file import MODULE, File
 from kubeproof.conformance.explore.system import (
     Model,
 )
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.scenarios.own_system import add_model_checks
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 

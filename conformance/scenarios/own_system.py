@@ -18,7 +18,7 @@ from typing import Any
 from kubeproof.conformance.explore.own_file import File, shorten_value
 from kubeproof.conformance.explore.plain import is_same_value
 from kubeproof.conformance.explore.system import Event, Eventually, Local, Message, Model, Property, Recoverable, Step, System
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.own_fields import find_first_problem
 
 

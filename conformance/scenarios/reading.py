@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from kubeproof.conformance.run.invisible import REPLACE_IT, find_control_character, find_no_break_space
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.invisible import REPLACE_IT, find_control_character, find_no_break_space
 
 NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|[^:]*:.*")
 """Numbers that are octal or sexagesimal in YAML 1.1."""

@@ -18,14 +18,14 @@ import msgspec
 from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Message, Model, Narrated
-from kubeproof.conformance.run.former_mix import is_of_mix
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.replay.former_mix import is_of_mix
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.settings.releases import GivenRelease
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.scenarios.own_model import Own, OwnModel, is_own
 from kubeproof.conformance.scenarios.own_system import CheckedSystem
 from kubeproof.conformance.scenarios.reading import locate_errors
@@ -65,7 +65,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     refines: list[str] | msgspec.UnsetType = msgspec.UNSET
     """The specification with the goal that the path misses."""
     release: GivenRelease | msgspec.UnsetType = msgspec.UNSET
-    """A Run of Kubernetes without one is of the former mix (run/former_mix.py)."""
+    """A Run of Kubernetes without one is of the former mix (run/replay/former_mix.py)."""
     given: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     """The user's workload, as the model of failover takes it."""
     invariants: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET

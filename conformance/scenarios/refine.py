@@ -19,10 +19,10 @@ from kubeproof.conformance.refinement.guards import find_reached_guards
 from kubeproof.conformance.refinement.judge import Abstract, NotAllowed, StepChecker, Undetermined
 from kubeproof.conformance.refinement.maps import OtherSystems, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import IdentityCache
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.results.details.exploration import RefinementCounts
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.logic.formulas import Symbol
 from kubeproof.models.logic.specification import Specification
 

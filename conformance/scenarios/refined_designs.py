@@ -18,12 +18,12 @@ from kubeproof.conformance.designs.checker.tally import Tally
 from kubeproof.conformance.designs.exploration.scripts import Departure, check_executions, count_running
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.system import Model, Property
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, RefinementCounts
-from kubeproof.conformance.run.english import format_step_count, join_with_and
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard, RefinementCounts
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_step_count, join_with_and
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.explore import Counterexample, save_counterexample
 from kubeproof.conformance.scenarios.findings import SearchAccount

@@ -28,25 +28,25 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.manifests import explanations
 from kubeproof.conformance.manifests.explanations import formats as manifests
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.replay.simulation import Outcome
+from kubeproof.conformance.run.replay.stand_ins import try_stand_ins
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import LONG_RUN_SYSTEM, SPECIFICATION, Event, Header, RunReader
-from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.stand_ins import try_stand_ins
-from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.text.english import shortened
+from kubeproof.conformance.run.text.renaming import Renaming
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios import recorded, reproduced
 from kubeproof.conformance.scenarios.own_model import Own, import_model
 from kubeproof.conformance.scenarios.scenario import Scenario

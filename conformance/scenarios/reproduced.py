@@ -19,10 +19,10 @@ from kubeproof.conformance.explore.fairness import is_fair
 from kubeproof.conformance.explore.plain import GlobalState
 from kubeproof.conformance.explore.system import DEADLOCK, Eventually, Model, Property, Recoverable, list_budget_names
 from kubeproof.conformance.refinement.goals import list_theorems
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
 from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.text.english import format_step_count
 from kubeproof.conformance.scenarios.goals import find_missed_goal
 from kubeproof.conformance.scenarios.recorded import SENTENCE, Way
 from kubeproof.conformance.scenarios.refine import find_refinement_map

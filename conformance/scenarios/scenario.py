@@ -32,15 +32,15 @@ from kubeproof.conformance.catalogue import (
     locate_model_file,
 )
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.failures import SEARCH, Engine, explain_unknown_failure, find_id
-from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.former_mix import MIX, forget_mix
-from kubeproof.conformance.run.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
-from kubeproof.conformance.run.ndjson import is_missing
-from kubeproof.conformance.run.releases import GivenRelease, check_release, choose_release, spell_release
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.disk.files import read_small
+from kubeproof.conformance.run.reading.ndjson import is_missing
+from kubeproof.conformance.run.replay.former_mix import MIX, forget_mix
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.configuration import convert
+from kubeproof.conformance.run.settings.failures import SEARCH, Engine, explain_unknown_failure, find_id
+from kubeproof.conformance.run.settings.names import UnknownName, explain_unknown_key, explain_unknown_value, suggest_similar
+from kubeproof.conformance.run.settings.releases import GivenRelease, check_release, choose_release, spell_release
 from kubeproof.conformance.scenarios.reading import locate_errors, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 from kubeproof.impl.release import DEFAULT_RELEASE, Release

@@ -17,10 +17,15 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from kubeproof.conformance.catalogue import SWEEP
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import Interrupted
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.exploration import (
     ExplorationDetails,
     ExploredHazard,
     ExploredViolation,
@@ -28,22 +33,17 @@ from kubeproof.conformance.run.details.exploration import (
     SweepOutcome,
     SweepSummary,
 )
-from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.failures import SWEEP as ENGINE
-from kubeproof.conformance.run.failures import name_failure
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.interruption import Interrupted
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
-from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import SWEEP as ENGINE
+from kubeproof.conformance.run.settings.failures import name_failure
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import join_with_and
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios.recorded import SENTENCE
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 from kubeproof.conformance.sweep.branch import Branch

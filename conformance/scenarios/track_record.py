@@ -15,15 +15,15 @@ from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.nodes.catalogue import explain_not_installed
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.exploration import BugDetails, ExplorationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import suggest_similar
+from kubeproof.conformance.run.settings.properties import list_unchecked
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, list_shipped, load, resolve_bug_name
 

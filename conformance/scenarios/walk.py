@@ -11,11 +11,11 @@ import time
 import msgspec
 
 from kubeproof.conformance.explore.walks import LENGTH, Walker
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.scenarios import coverage
 from kubeproof.conformance.scenarios.explore import Counterexample, make_finding, save_counterexample
 from kubeproof.conformance.scenarios.findings import SearchAccount

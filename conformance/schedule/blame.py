@@ -6,9 +6,9 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.placement import NodeRejection
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.placement import NodeRejection
+from kubeproof.conformance.run.settings.configuration import Keys
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

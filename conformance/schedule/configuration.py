@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
 from kubeproof.impl.scheduler.configuration import API_VERSION, KIND, Configuration, read
 from kubeproof.impl.scheduler.framework import Plugin

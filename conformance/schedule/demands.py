@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.schedule.installation import Installed
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest

@@ -23,7 +23,7 @@ from random import Random
 from typing import NamedTuple, cast
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.schedule.applying import Change, apply, prepare
 from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES

@@ -19,21 +19,21 @@ from functools import partial
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.placement import (
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.decision import Account, decide, report_gap
+from kubeproof.conformance.run.results.details.placement import (
     NodeRejection,
     PlacedPod,
     PlacementDetails,
     Preemption,
     PreemptionCandidate,
 )
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.releases import GivenRelease, choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import suggest_similar
+from kubeproof.conformance.run.settings.releases import GivenRelease, choose_release
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.blame import blame_fields, locate_field
 from kubeproof.conformance.schedule.configuration import load_configuration

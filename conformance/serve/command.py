@@ -18,8 +18,8 @@ from math import inf
 from types import FrameType
 from typing import NamedTuple
 
-from kubeproof.conformance.run.children import is_in_foreground, start_command
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.children import is_in_foreground, start_command
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 GRACE_S = 10

@@ -19,10 +19,10 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.output_kinds import KUBECONFIG, KUBECONFIG_MARK
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import KUBECONFIG, KUBECONFIG_MARK
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.private_files import make_private
 
 VALID = timedelta(days=365)

@@ -1,6 +1,6 @@
 """Reads `--feature-gates` of `kubeproof serve`. All gates but one have the defaults of the release."""
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 GATE = "CoordinatedLeaderElection"
 

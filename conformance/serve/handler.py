@@ -16,7 +16,7 @@ from functools import cached_property, lru_cache
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.serve.recording import Recording

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple, Protocol
 
 import uvicorn
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.notes import LOGGING
 from kubeproof.conformance.serve.protocol import Protocol as JoiningProtocol
 

@@ -17,7 +17,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.notes import note
 from kubeproof.impl.store import Server
 from kubeproof.impl.store.backend import Backend, Bucket, Committed, LeaseRecord

@@ -21,7 +21,7 @@ from typing import Any, NamedTuple
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.interruption import interrupt_on_signals
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.serve.https import TlsFiles, format_listener_url, listen, serve_https

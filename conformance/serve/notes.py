@@ -13,8 +13,8 @@ import select
 import sys
 from contextlib import suppress
 
-from kubeproof.conformance.run.internal_errors import report_internal_error
-from kubeproof.conformance.run.terminal import escape
+from kubeproof.conformance.run.process.internal_errors import report_internal_error
+from kubeproof.conformance.run.text.terminal import escape
 
 LENGTH_MAX = select.PIPE_BUF
 """The most bytes that a pipe accepts atomically."""

@@ -14,7 +14,7 @@ from io import FileIO
 from typing import NamedTuple
 
 from kubeproof.conformance.record.output import is_standard_output, open_output_option
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.serve.concealing.lines import ConcealedRun
 from kubeproof.conformance.serve.private_files import make_private

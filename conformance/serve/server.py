@@ -20,7 +20,7 @@ from secrets import randbits, token_urlsafe
 from threading import Event
 from typing import NamedTuple
 
-from kubeproof.conformance.run.interruption import interrupt_on_signals
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 from kubeproof.conformance.serve.application import Application
 from kubeproof.conformance.serve.components import Components
 from kubeproof.conformance.serve.credentials import NAME, generate_certificate, write_certificate, write_kubeconfig

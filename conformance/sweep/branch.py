@@ -12,10 +12,10 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.sweep.building import ELECTED, build_cluster
 from kubeproof.conformance.sweep.faults import LASTS_MS, STORY, Fault, delay_collection, inject, list_victims
 from kubeproof.conformance.sweep.given import ETCD

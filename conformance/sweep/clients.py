@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.sweep.building import get_balancer
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items, name
 from kubeproof.impl.apiserver.messages import Request, Response

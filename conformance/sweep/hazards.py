@@ -10,8 +10,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.findings import ALL_RELEASES, AnyFinding, Excuse, Finding
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, AnyFinding, Excuse, Finding
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.sweep.plan import Plan
 from kubeproof.conformance.sweep.work import has_finished
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS

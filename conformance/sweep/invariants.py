@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.sweep.work import list_own_pods
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.sweep.building import ELECTED
 from kubeproof.conformance.sweep.clients import describe_error
 from kubeproof.conformance.sweep.given import ETCD

@@ -8,9 +8,9 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.failures import SWEEP
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.simulation import ALL_FAULTS, require_between
+from kubeproof.conformance.run.replay.simulation import ALL_FAULTS, require_between
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import SWEEP
 from kubeproof.conformance.sweep.faults import KINDS, STORY
 from kubeproof.conformance.sweep.given import Given
 from kubeproof.conformance.sweep.moments import ALL, MOMENTS

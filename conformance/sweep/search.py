@@ -14,12 +14,12 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.sweep.branch import Branch, Ending
 from kubeproof.conformance.sweep.faults import STORY, Fault
 from kubeproof.conformance.sweep.hazards import is_established

@@ -18,10 +18,10 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.renaming import Renaming
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.text.english import join_with_and
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.sweep import faults
 from kubeproof.conformance.sweep.branch import REST_MS, Branch, is_renewal
 from kubeproof.conformance.sweep.clients import Client, describe_error

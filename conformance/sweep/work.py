@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Generator, Iterator
 from datetime import UTC
 from functools import partial
 
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.sweep.clients import Client
 from kubeproof.conformance.sweep.given import Given
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import CREATION, RUN

@@ -17,7 +17,7 @@ from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.outages.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.outages.simulation.plane import ELECTION_TICKS
 from kubeproof.conformance.outages.skew import list_minors
-from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.run.settings.configuration import convert
 from kubeproof.conformance.sweep.given import Durations, GivenPlane
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.simulation.plan import MASTERS_MAX

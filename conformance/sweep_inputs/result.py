@@ -20,13 +20,13 @@ from kubeproof.conformance.outages.inputs.description import Description, read_s
 from kubeproof.conformance.outages.inputs.nodes import replace_nodes
 from kubeproof.conformance.outages.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.outages.inputs.records import KUBELET
-from kubeproof.conformance.run.configuration import InvalidKey
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.configuration import InvalidKey
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.scenarios.explore import How, explore_sweep
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.scenarios.sweeping import Fitted

@@ -11,13 +11,13 @@ from itertools import chain
 from msgspec.structs import astuple
 
 from kubeproof.conformance.proofs.limits import apply_limits
-from kubeproof.conformance.run.collector import pause_collector, throttle_collector
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CheckedTrace, Claim, TraceFinding, cite_finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.collector import pause_collector, throttle_collector
+from kubeproof.conformance.run.reading.format import CheckedTrace, Claim, TraceFinding, cite_finding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, RunAssumptions
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.matching import Run
 from kubeproof.conformance.validation.evaluation.properties import account_for_properties
 from kubeproof.conformance.validation.evaluation.trace import Observation, Trace, resolve_trace

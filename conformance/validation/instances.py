@@ -7,9 +7,9 @@ from contextlib import suppress
 from fractions import Fraction
 from typing import Any
 
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.simulation import require_between
+from kubeproof.conformance.run.replay.simulation import require_between
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.validation.events import Header, Named
 from kubeproof.models.logic.formulas import Sort, name_of
 from kubeproof.models.logic.specification import Specification

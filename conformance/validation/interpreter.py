@@ -7,7 +7,7 @@ from itertools import filterfalse, islice
 from operator import itemgetter
 from typing import Any
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.validation.conditional import relax_for_traces
 from kubeproof.conformance.validation.evaluation.initial import list_starts
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities

@@ -8,12 +8,12 @@ from typing import NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
-from kubeproof.conformance.run.format import CheckedTrace, Claim, LogOptions, Recording
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import CheckedTrace, Claim, LogOptions, Recording
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails, SpecificationCounts
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.specification import Specification
 

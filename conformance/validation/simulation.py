@@ -12,14 +12,14 @@ from dataclasses import replace
 from random import Random
 from typing import NamedTuple
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.replay.simulation import Outcome, conclude, require_between, run_simulation
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, conclude, require_between, run_simulation
+from kubeproof.conformance.run.text.english import format_step_count
 from kubeproof.conformance.validation.evaluation.properties import account_for_properties
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
 from kubeproof.conformance.validation.formats.itf import format_itf

@@ -12,11 +12,11 @@ from dataclasses import dataclass, field
 from msgspec import UNSET
 from msgspec.structs import astuple, replace
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, RunAssumptions
-from kubeproof.conformance.run.format import CheckedTrace, Claim, Recording
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace, Claim, Recording
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, RunAssumptions
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.validation.events import Event, Header, Log
 
 CheckLog = Callable[[Log], CheckedTrace]

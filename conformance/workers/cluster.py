@@ -23,11 +23,11 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from uuid import uuid4
 
-from kubeproof.conformance.run.extras import format_install_command
-from kubeproof.conformance.run.internal_errors import keep_traceback
-from kubeproof.conformance.run.outputs import redirect_evidence
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.disk.outputs import redirect_evidence
+from kubeproof.conformance.run.disk.unfinished import hash_program
+from kubeproof.conformance.run.process.extras import format_install_command
+from kubeproof.conformance.run.process.internal_errors import keep_traceback
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.pool import Pool
 from kubeproof.conformance.workers.team import Member, Team

@@ -13,7 +13,7 @@ from multiprocessing.connection import Connection, Pipe
 from threading import Thread
 from typing import NoReturn
 
-from kubeproof.conformance.run.internal_errors import keep_traceback
+from kubeproof.conformance.run.process.internal_errors import keep_traceback
 from kubeproof.conformance.workers.executor import WorkerLost
 
 CHECK_EVERY_S = 0.5

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.workers.executor import WorkerLost
 
 INTERRUPTIONS = (LimitReached, WorkerLost, MemoryError)

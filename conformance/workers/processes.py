@@ -17,9 +17,9 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from kubeproof.conformance.run.children import exit_with_parent
-from kubeproof.conformance.run.internal_errors import keep_traceback
-from kubeproof.conformance.run.machine import fit_workers
+from kubeproof.conformance.run.process.children import exit_with_parent
+from kubeproof.conformance.run.process.internal_errors import keep_traceback
+from kubeproof.conformance.run.results.machine import fit_workers
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.conformance.workers.pool import Pool
 

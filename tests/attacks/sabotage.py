@@ -11,12 +11,12 @@ from types import FunctionType
 from typing import NamedTuple
 
 from kubeproof.conformance.explore import known_steps
-from kubeproof.conformance.run.gaps import Limit
+from kubeproof.conformance.run.disk.unfinished import hash_program
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.results.gaps import Limit
 from tests.internal_errors import PLANTED
 
-OUTPUT = tuple(f"kubeproof.conformance.{name}" for name in ("cli", "report", "run.terminal", "run.progress"))
+OUTPUT = tuple(f"kubeproof.conformance.{name}" for name in ("cli", "report", "run.text.terminal", "run.text.progress"))
 """These have no part in a verdict."""
 
 

@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 
 from kubeproof.conformance.cli import output
 from kubeproof.conformance.cli.main import GROUPS
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.attacks import sabotage
 from tests.attacks.inputs import INPUTS, Addition, Input
 from tests.commands import run

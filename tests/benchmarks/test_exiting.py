@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from benchmarks.exiting import run_and_exit
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 def reject():

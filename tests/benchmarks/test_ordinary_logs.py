@@ -13,7 +13,7 @@ from benchmarks.real_logs.recording import SNAPSHOTS, SUMMARY, require_releases
 from benchmarks.snapshot_speed import list_objects
 from benchmarks.wrong_writes.mutations import ACCOUNT, list_mutants
 from kubeproof.conformance.conform.generated.grammar import build_strategy
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 @pytest.fixture

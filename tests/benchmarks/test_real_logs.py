@@ -9,7 +9,7 @@ from benchmarks.real_logs.alarms import check_recording
 from benchmarks.real_logs.recording import record
 from kubeproof.conformance.conform.generated.grammar import build_strategy
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tools.real_cluster.plans import crashes_manager, load_unusual_families
 
 

@@ -14,7 +14,7 @@ from benchmarks.upstream_coverage.programs import INSTRUMENTED, REQUIRED, use_pr
 from benchmarks.upstream_coverage.statements import PACKAGES, list_compared_blocks
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.conform.versions import read_minor
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.release import Release
 from tests.sampling import sample
 

@@ -4,9 +4,9 @@ import pytest
 
 from kubeproof.conformance.conform.apiserver.client import conceal_status
 from kubeproof.conformance.record.etcd.member_log import find_last_words
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.fault_commands import run_fault_command
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.fault_commands import run_fault_command
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 PANIC = "panic: cannot open postgres://kine:hunter22@db/state"
 CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"

@@ -8,9 +8,9 @@ import pytest
 
 from kubeproof.conformance.manifests.model.causes import Reason
 from kubeproof.conformance.manifests.results.set_values import SetValues
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, Suggestion
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails, Suggestion
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
 from tests.commands import run
 from tests.confidential.markers import PIN, PREFIX, encode, find_markers

@@ -19,7 +19,7 @@ from kubeproof.conformance.catalogue import (
     load_model_factory,
     load_simulation,
 )
-from kubeproof.conformance.run.format import Format
+from kubeproof.conformance.run.reading.format import Format
 from kubeproof.models.catalogue import NAMES
 
 

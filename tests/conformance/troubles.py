@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.record.kubernetes import cleanup
 from kubeproof.conformance.record.kubernetes.client import Client
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 BROKEN = 0
 """The status that stands for a broken connection."""

@@ -24,8 +24,8 @@ from types import FrameType
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.cli.main import _run
-from kubeproof.conformance.run import internal_errors
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process import internal_errors
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.files import SECRET
 from tests.damage.mutations import RENAMING, Mutation, mutate
 from tests.damage.originals import FREE_FORM, Original, list_originals

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from kubeproof.conformance.run.orphans import signal_group
+from kubeproof.conformance.run.process.orphans import signal_group
 from tests import commands
 from tests.test_documentation import CALL, environment
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.conformance.raft_instrumentation import RECORDERS
-from kubeproof.conformance.run.cache import locate_cache_folder
+from kubeproof.conformance.run.disk.cache import locate_cache_folder
 from tests.blocks import ROOT, read_block
 from tests.guides.terminal import fill_in, needs
 

@@ -13,7 +13,7 @@ from kubeproof.conformance.proofs.describe import list_ghost_guards
 from kubeproof.conformance.proofs.prove import _list_tasks, prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import catalogue
 from kubeproof.models.hypotheses import ATOMIC_WRITES
 from kubeproof.models.links.objects import Objects, ObjectsOnApi

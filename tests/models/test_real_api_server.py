@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables, start_control_plane
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES, NAMESPACES, PODS, RESOURCE_QUOTAS, SERVICES
 from kubeproof.impl.client.times import seconds
 from kubeproof.impl.release import Release

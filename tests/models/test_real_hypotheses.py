@@ -15,7 +15,7 @@ import pytest
 from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH, Client
 from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, Process, require_executables, start_control_plane
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, is_deleted, name, uid
 from tests.timing import wait_until

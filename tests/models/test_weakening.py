@@ -12,7 +12,7 @@ from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import catalogue
 from kubeproof.models import end_to_end as theorem
 from kubeproof.models.harmless import HARMLESS, list_harmless

@@ -4,8 +4,8 @@ import pytest
 
 from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.recorded_runs import check_recorded_runs
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.unfinished import PACKAGE
 from tests.shipped.cases import list_cases, list_failures
 
 pytestmark = pytest.mark.long

@@ -14,7 +14,7 @@ from msgspec import structs
 from kubeproof.conformance.conform.corpus.batches import make_batches
 from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrecorded
 from kubeproof.conformance.conform.corpus.result import RECORDED
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Delete, Patch, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare

@@ -7,8 +7,8 @@ import shutil
 import pytest
 
 from kubeproof.conformance.commands.verify.parts import PARTS, select_parts
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import GROUPS, find_shipped, list_shipped, load
 from tools import counts, seeds
 from tools.counts import LINE, RELEASES, Refusal, recount

@@ -41,7 +41,7 @@ def main() -> int:
     from kubeproof.conformance.conform.corpus.programs import Programs
     from kubeproof.conformance.conform.corpus.recorder import record_cases
     from kubeproof.conformance.run.limits import Limits
-    from kubeproof.conformance.run.result import InvalidInput
+    from kubeproof.conformance.run.results.result import InvalidInput
     from tools.corpus.generation import Budget
     from tools.corpus.loop import Loop
     from tools.corpus.material import MATERIALS

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.corpus import files
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case

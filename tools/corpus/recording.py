@@ -18,9 +18,9 @@ from typing import Protocol
 from kubeproof.conformance.conform.corpus.programs import Programs
 from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrecorded, record_cases
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables
-from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.catalogue import load_known_bugs
 from kubeproof.conformance.commands.bugs.references import spell_out
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.etcd.simulation import bugs as etcd
 from kubeproof.conformance.systems.kubernetes.simulation import bugs as cluster
 from kubeproof.conformance.systems.raft.simulation import registry as raft

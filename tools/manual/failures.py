@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, SWEEP
+from kubeproof.conformance.run.settings.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, SWEEP
 from tools.manual.markdown import code, table
 
 TITLES = {

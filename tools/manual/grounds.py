@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kubeproof.conformance.commands.verify.parts import PAUSED_LEADERS
 from kubeproof.conformance.proofs.chain import list_unmet
 from kubeproof.conformance.proofs.prove import select_targets
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import Scenario, load_in_default_release, read_comment
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.impl.release import DEFAULT_RELEASE, Behaviour, Release

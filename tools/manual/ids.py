@@ -24,9 +24,9 @@ from kubeproof.conformance.manifests.review import traffic
 from kubeproof.conformance.proofs.describe import state_claim
 from kubeproof.conformance.proofs.design_goals import STOPS_WRITING_SENTENCE
 from kubeproof.conformance.proofs.work import CONTROLS
-from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE
-from kubeproof.conformance.run.details.proof import STOPS_WRITING
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse
+from kubeproof.conformance.run.results.details.proof import STOPS_WRITING
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse
+from kubeproof.conformance.run.settings.acceptance import NO_NEW_DIFFERENCE
 from kubeproof.conformance.scenarios.scenario import read_comment
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS as OF_FAILOVERS

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.election.trace.causes import CAUSES
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS as OF_ELECTORS
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, OF_TESTS

@@ -8,8 +8,8 @@ from typing import Any, Union, get_args, get_origin
 
 from msgspec import UnsetType
 
-from kubeproof.conformance.run.details.kinds import KINDS
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.kinds import KINDS
+from kubeproof.conformance.run.results.verdict import Verdict
 from tools.manual.markdown import code, table
 from tools.result_types import Field, list_common_fields
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from kubeproof.conformance.catalogue import SWEEP
 from kubeproof.conformance.commands.bugs.references import spell_out
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.run.failures import name_faults
+from kubeproof.conformance.run.settings.failures import name_faults
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load, read_comment
 from kubeproof.conformance.scenarios.track_record import get_bug_reference
 from kubeproof.conformance.systems.election import takeover

@@ -29,8 +29,8 @@ from kubeproof.conformance.conform.real_replay.control_plane import (
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate, write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.logs.policy import AUDIT_POLICY
 from kubeproof.impl.apiserver.messages import Request, Response

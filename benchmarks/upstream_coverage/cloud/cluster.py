@@ -10,8 +10,8 @@ from threading import Thread
 from benchmarks.upstream_coverage.counters import SAVE
 from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers import checker
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.cloud import create_cloud, set_cloud

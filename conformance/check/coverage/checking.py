@@ -14,16 +14,16 @@ from kubeproof.conformance.check.coverage.edits import NotApplicable, apply_chan
 from kubeproof.conformance.check.coverage.environment import check_environment
 from kubeproof.conformance.check.coverage.replayed import check_replayed
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 from kubeproof.models import catalogue
 
 _UNFINISHED = (GapKind.LIMIT, GapKind.FAILED_WORK)

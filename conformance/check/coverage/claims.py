@@ -11,9 +11,9 @@ import yaml
 from msgspec import Struct
 
 from kubeproof.conformance.check.coverage.edits import Change
-from kubeproof.conformance.run.configuration import InvalidKey, convert
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.models import catalogue
 from kubeproof.models.logic.specification import Specification
 

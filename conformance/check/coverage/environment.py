@@ -18,12 +18,12 @@ from kubeproof.conformance.check.coverage.rejections import iter_rejections
 from kubeproof.conformance.check.coverage.storage import Successions
 from kubeproof.conformance.check.specification import open_specification
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CheckedTrace, Recording, TraceFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording, TraceFinding
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run, decide

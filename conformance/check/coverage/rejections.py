@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.reading.ndjson import read_text
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings import load_balancers
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.runs import Run
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at

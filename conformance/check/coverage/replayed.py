@@ -23,11 +23,11 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.recorded_steps import SAME_STEPS, Header, StepDiffers, read_steps, take_steps
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
 from kubeproof.conformance.refinement.maps import Reading
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.refinement.membership import MEMBERSHIP

@@ -9,7 +9,7 @@ from kubeproof.conformance.commands.bugs.presenter import BugPresenter
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import prefer
-from kubeproof.conformance.run.details.exploration import BugDetails
+from kubeproof.conformance.run.results.details.exploration import BugDetails
 
 
 def make_jobs(options: BugOptions, execution: Execution) -> list[Job]:

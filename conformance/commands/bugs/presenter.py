@@ -13,10 +13,10 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, mak
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter, count_passed
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Evidence, Place
-from kubeproof.conformance.run.details.exploration import BugDetails
-from kubeproof.conformance.run.english import format_count, format_step_count
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Evidence, Place
+from kubeproof.conformance.run.results.details.exploration import BugDetails
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, format_step_count
 
 AFTER_FAILURE = "tell kubeproof's maintainers, since its self-test has failed; that says nothing about your cluster"
 

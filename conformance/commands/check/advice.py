@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 
 from kubeproof.conformance.commands.check.writes import POLICY, needs_policy
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.manifests import ManifestViolation
-from kubeproof.conformance.run.properties import NO_SUCH_PROPERTY, list_unchecked
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.manifests import ManifestViolation
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import Header, peek_header
+from kubeproof.conformance.run.settings.properties import NO_SUCH_PROPERTY, list_unchecked
 
 FOR_MODELS = "these steps are from a model, not from a real system: change its code or its settings so that they cannot happen"
 FOR_SIMULATIONS = "these events are from a simulation: look for the bug in the simulated code"

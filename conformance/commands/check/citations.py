@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from kubeproof.conformance.report.problems import list_steps
 from kubeproof.conformance.report.screen import PLACES_MAX
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Citation, Evidence, Place, PropertyViolation
-from kubeproof.conformance.run.details.manifests import ManifestViolation
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Citation, Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.results.details.manifests import ManifestViolation
 
 
 class Layout(NamedTuple):

@@ -7,12 +7,12 @@ from typing import NamedTuple
 
 from kubeproof.conformance.commands.check.lines import count_lines
 from kubeproof.conformance.report.fields import get_line
-from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, read_property
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.properties import list_checked, list_outside
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.acceptance import NO_NEW_DIFFERENCE, read_property
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.properties import list_checked, list_outside
 
 
 class Topic(NamedTuple):

@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.shared_demands import share_demands
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CACHE_LAG, name_controller, name_profile
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import add_demands, report_unmet
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import CACHE_LAG, name_controller, name_profile
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.unmet import add_demands, report_unmet
 
 if TYPE_CHECKING:
     from kubeproof.conformance.check.grouping import Group

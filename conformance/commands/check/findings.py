@@ -12,14 +12,14 @@ from kubeproof.conformance.commands.check.writes import format_write_diff, index
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.demands import DemandKind
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Place, PropertyViolation
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.demands import DemandKind
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Place, PropertyViolation
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.properties import list_unchecked
 
 DIFF_LINES_MAX = 12
 REASONS_SHOWN = 3

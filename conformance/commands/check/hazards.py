@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from kubeproof.conformance.catalogue import SWEEP
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header, peek_header
 
 

@@ -26,13 +26,13 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.options import list_assignments
 from kubeproof.conformance.commands.table import prefer
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.releases import check_release, choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.settings.releases import check_release, choose_release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.check.grouping import Group

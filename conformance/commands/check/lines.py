@@ -6,8 +6,8 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.ndjson import count_newlines, is_regular_file, read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import count_newlines, is_regular_file, read_blocks
+from kubeproof.conformance.run.results.result import InvalidInput
 
 COUNTED_BYTES_MAX = 1 << 20
 OBJECT_LINES_MAX = 4000

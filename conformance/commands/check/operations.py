@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.check import CheckDetails
 
 
 class Bar(NamedTuple):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from msgspec import structs
 
 from kubeproof.conformance.commands.options import Invariants, Options, Seconds, list_assignments, reject_option
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class CheckOptions(Options):

@@ -22,16 +22,16 @@ from kubeproof.conformance.report.features import tabulate_if_partial, tabulate_
 from kubeproof.conformance.report.fields import get_line
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.check import CheckDetails, TimelineLane
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, Place, PropertyViolation
-from kubeproof.conformance.run.details.manifests import ManifestViolation
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import JOINED, join_names
-from kubeproof.conformance.run.properties import list_checked, list_violated
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.check import CheckDetails, TimelineLane
+from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard, Place, PropertyViolation
+from kubeproof.conformance.run.results.details.manifests import ManifestViolation
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import peek_header
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.settings.names import JOINED, join_names
+from kubeproof.conformance.run.settings.properties import list_checked, list_violated
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

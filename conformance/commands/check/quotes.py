@@ -14,8 +14,8 @@ from collections.abc import Iterable
 from typing import Any
 
 from kubeproof.conformance.commands.check.lines import read_lines
-from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.objects import credentials
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NAMED_VALUES, OMITTED, conceal
 from kubeproof.conformance.systems.kubernetes.objects.cutting import CREDENTIAL_WORD, cut_at_object, cut_at_value

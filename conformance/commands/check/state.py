@@ -10,8 +10,8 @@ from msgspec import structs
 from kubeproof.conformance.report.diagnosis import Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.check import Incident, IncidentOutage, StatePeriod
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.check import Incident, IncidentOutage, StatePeriod
+from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import list_causes, list_losses, mark_start
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, classify_error

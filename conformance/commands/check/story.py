@@ -16,15 +16,15 @@ from kubeproof.conformance.commands.table import prefer
 from kubeproof.conformance.report.diagnosis import Diagnosis, Fix, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.story import ObjectStory, StoryStep
-from kubeproof.conformance.run.format import CheckedTrace
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.story import ObjectStory, StoryStep
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import join_names
 
 FORMAT = "kubernetes"
 STORIES_SHOWN = 3

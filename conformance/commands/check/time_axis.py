@@ -18,11 +18,11 @@ from msgspec import structs
 from kubeproof.conformance.commands.check.lines import read_lines
 from kubeproof.conformance.commands.check.quotes import TEXT_MAX, quote_line
 from kubeproof.conformance.commands.check.writes import format_write_diff, index_unexplained
-from kubeproof.conformance.run.details.check import CheckDetails, Incident
-from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails, Incident
+from kubeproof.conformance.run.results.details.evidence import PropertyViolation
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.requests import Citation, add_requests
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity

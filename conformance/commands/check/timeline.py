@@ -14,10 +14,10 @@ from kubeproof.conformance.commands.check.findings import DIFF_LINES_MAX, EXPLAI
 from kubeproof.conformance.commands.check.state import add_cause, describe_state
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.check import Incident, TimelineMark
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import Incident, TimelineMark
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_event, list_causes, list_losses
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth

@@ -6,11 +6,11 @@ from functools import partial
 
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.conform.cluster.trace import SYSTEM
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.format import CheckedTrace, LogOptions
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import peek_header
+from kubeproof.conformance.run.settings.releases import choose_release
 
 INAPPLICABLE = ("--always", "--eventually", "--clock-skew", "--model", "--initial-value", "--rules", "--spec")
 

@@ -8,7 +8,7 @@ from msgspec.structs import astuple
 
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.report.problems import FEW_NAMES
-from kubeproof.conformance.run.details.check import CheckDetails, UnexplainedWrite, WriteCounts
+from kubeproof.conformance.run.results.details.check import CheckDetails, UnexplainedWrite, WriteCounts
 
 ADD_SNAPSHOT = (
     "to check more writes, add a snapshot of the objects that are older than the log: "

@@ -7,7 +7,7 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.options import DEFAULT_SEED, list_assignments
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 
 
 def make_jobs(options: CompareOptions, execution: Execution) -> list[Job]:

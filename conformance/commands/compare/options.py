@@ -12,7 +12,7 @@ from kubeproof.conformance.commands.options import (
     list_assignments,
     require_distinct_settings,
 )
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class CompareOptions(Options):

@@ -12,9 +12,9 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.raft import ComparisonDetails, DifferenceGroup
+from kubeproof.conformance.run.text.english import format_count
 
 CAUSES_SHOWN = 10
 TEXT_MAX = 400

@@ -5,8 +5,8 @@ from __future__ import annotations
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.quotes import quote_lines
-from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.evidence import Place
 
 
 def quote_run(place: Place) -> Place:

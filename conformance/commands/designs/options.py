@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 
 from kubeproof.conformance.commands.options import Assignments, Options, Seconds
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class DesignOptions(Options):

@@ -20,8 +20,9 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import prefer
 from kubeproof.conformance.commands.timers import LEASE, RELEASES_LEASE, RENEW, RETRY
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.timing import (
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.decision import Account, decide, report_gap
+from kubeproof.conformance.run.results.details.timing import (
     CLAUSES,
     ONE_LEADER,
     UNAVOIDABLE,
@@ -30,11 +31,10 @@ from kubeproof.conformance.run.details.timing import (
     list_unsafe,
     state_condition,
 )
-from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.durations import parse_duration
+from kubeproof.conformance.run.settings.names import require_known
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.election.failover_time import Failure

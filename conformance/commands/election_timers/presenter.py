@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.timing import (
+from kubeproof.conformance.run.results.details.timing import (
     CLAUSES,
     ONE_LEADER,
     UNAVOIDABLE,
@@ -21,8 +21,8 @@ from kubeproof.conformance.run.details.timing import (
     list_unsafe,
     state_condition,
 )
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import join_with_and
 
 LONGER_FAILOVER = "a failover then takes that much longer"
 DEFAULT_TIMERS = "these timers are the defaults of Kubernetes, which do not rule this out"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.report.opening import point_to_help
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredScenario
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED, NOT_REFINED, NOT_WITNESSED
 
 AFTER_LIMIT = "use smaller bounds, or --checkpoint DIR, from which a later search resumes"

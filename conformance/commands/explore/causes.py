@@ -13,9 +13,9 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExploredHazard, HazardAnswer, SearchSize
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import ExploredHazard, HazardAnswer, SearchSize
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import AnswerRank, rank_answer
 from kubeproof.conformance.systems.kubernetes.hazard_impact.recovery import TRANSIENT
 from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import list_grounds, state_causes, state_harm

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.commands.explore.failover_bounds import is_failover
 from kubeproof.conformance.report.problems import explain_guard
-from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, RefinementCounts
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 def state_claims(details: ExplorationDetails) -> Iterator[str]:

@@ -12,11 +12,11 @@ from kubeproof.conformance.report.diagnosis import Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import DesignViolation, ExploredDesign, RefusedStep
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import DesignViolation, ExploredDesign, RefusedStep
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 

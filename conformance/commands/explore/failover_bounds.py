@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
-from kubeproof.conformance.run.english import format_count, join_with_and, pluralize
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.text.english import format_count, join_with_and, pluralize
 from kubeproof.conformance.scenarios.scenario import is_goal
 
 SIZES = {

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.exploration import ExploredHazard
+from kubeproof.conformance.run.results.details.exploration import ExploredHazard
 
 
 class Harm(NamedTuple):

@@ -10,10 +10,10 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.hazards import list_reachable_hazards
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import NONE
 

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 
 from kubeproof.conformance.commands.explore.causes import Reached
 from kubeproof.conformance.commands.explore.places import locate_finding
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_violated
 
 
 def list_reachable_hazards(result: Result) -> list[ExploredHazard]:

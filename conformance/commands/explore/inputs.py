@@ -13,8 +13,8 @@ from kubeproof.conformance.commands.configured_folder import find_folder
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.options import require_distinct_settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.failover_search.result import Expectations
@@ -54,7 +54,7 @@ def allow_all_faults(settings: Sequence[str]) -> list[str]:
 
 def _is_input(argument: str) -> bool:
     """Whether an argument is neither the name nor the file of a scenario. A pipe can be read only once, and so is none."""
-    from kubeproof.conformance.run.ndjson import read_text
+    from kubeproof.conformance.run.reading.ndjson import read_text
     from kubeproof.conformance.scenarios.scenario import FILE_BYTES_MAX, GROUPS, list_shipped
 
     if any(argument == path.stem for group in GROUPS for path in list_shipped(group)):

@@ -31,8 +31,8 @@ from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.options import DEFAULT_SEED, list_assignments, reject_option, require_distinct_settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 if TYPE_CHECKING:
     from kubeproof.conformance.scenarios.explore import How

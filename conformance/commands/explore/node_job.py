@@ -15,7 +15,7 @@ from kubeproof.conformance.nodes.long_runs.features import ALL_DRAWN, EXEMPTIONS
 from kubeproof.conformance.nodes.long_runs.libraries import has_long_runs
 from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.scenarios.node_check import NodeCheck
 from kubeproof.conformance.scenarios.scenario import OF_NODE, Scenario, list_stated, parse_node_option
 

@@ -11,9 +11,9 @@ from kubeproof.conformance.report.diagnosis import Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.node import NodeDetails, NodeProblem
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.node import NodeDetails, NodeProblem
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 
 FIX = "find the step in which a member reacts wrongly; if the problem is known, list it in the file of --accepted"
 

@@ -7,7 +7,7 @@ from typing import Literal
 import msgspec
 
 from kubeproof.conformance.commands.options import Assignments, Count, Invariants, Options, Positive, reject_option
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class ExploreOptions(Options):

@@ -21,11 +21,11 @@ from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Tab
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import NONE
 
 Searches = Sequence[Presenter[ExplorationDetails]]

@@ -8,10 +8,10 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from kubeproof.conformance.report.yaml_lines import QUOTE_LENGTH_MAX, find_line, quote_line
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
-from kubeproof.conformance.run.ndjson import is_regular_file
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.reading.ndjson import is_regular_file
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.scenarios.findings import NOT_AS_PINNED
 
 DEFINITIONS = ("Property", "Recoverable", "Eventually")

@@ -42,15 +42,15 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import AFTER_RANDOM_WALKS
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import (
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.exploration import (
     ExplorationDetails,
     ExploredHazard,
 )
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import state_causes
 
 if TYPE_CHECKING:

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import has_second_delay, is_open, read_settings
 from kubeproof.conformance.report.diagnosis import Note, make_table
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, WorkloadSearch
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, WorkloadSearch
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 Group = list[WorkloadSearch]

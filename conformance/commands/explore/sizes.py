@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredScenario
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredScenario
+from kubeproof.conformance.run.text.english import join_with_and
 
 _OF_CONSENSUS = {
     "members": "{n} member{s}",

@@ -14,10 +14,10 @@ from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_in
 from kubeproof.conformance.commands.explore.searches import state_scope
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import state_fix
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.hazard_impact.wording import state_causes

@@ -13,12 +13,12 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, SweepOutcome, SweepSummary
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.place import Place
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard, SweepOutcome, SweepSummary
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.sweep.faults import IN_SEARCH, KINDS, OF_PROCESSES
 from kubeproof.conformance.sweep.hazards import PREVENTIONS
 from kubeproof.conformance.sweep.moments import ALL, MOMENTS

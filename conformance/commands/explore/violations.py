@@ -16,11 +16,16 @@ from kubeproof.conformance.report.fields import get_evidence
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.report.steps import merge_repeated_steps
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, WorkloadSearch
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.exploration import (
+    ExplorationDetails,
+    ExploredHazard,
+    ExploredViolation,
+    WorkloadSearch,
+)
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_violated
+from kubeproof.conformance.run.text.english import format_step_count
 from kubeproof.conformance.scenarios.findings import NOT_REFINED, NOT_WITNESSED
 from kubeproof.conformance.systems.kubernetes.hazard_impact.merging import merge_answers
 

@@ -13,9 +13,9 @@ from kubeproof.conformance.commands.failover.outages import NAMED_MAX, state_con
 from kubeproof.conformance.commands.failover.procedures import state_origin
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import Concern, Excess, FailoverDetails
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.failover import Concern, Excess, FailoverDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 
 SENTENCE_MAX = 86
 """With the first word and the brackets around its id, the line then has 100 columns."""

@@ -41,11 +41,11 @@ from kubeproof.conformance.commands.failover.job import (
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.failover.outages import tabulate_outages
 from kubeproof.conformance.commands.options import split_settings
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.failover import OUTAGE_HAZARDS, FailoverDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.progress import is_progress_shown
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.failover import OUTAGE_HAZARDS, FailoverDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.progress import is_progress_shown
 
 _TIMERS = "--lease", "--renew", "--retry", "--clock-ratio", "--step-down", "--component", "--coordinated"
 _OF_PAGE = "--search", "--set", "--release", "--always", "--eventually"

@@ -14,10 +14,10 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.failover.options import DEFAULTS, FailoverOptions
 from kubeproof.conformance.commands.job import Job, split_job
 from kubeproof.conformance.commands.options import list_assignments, reject_option
-from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.failover import FailoverDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.releases import GivenRelease, check_release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.commands.explore.options import ExploreOptions

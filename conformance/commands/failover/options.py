@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 
 from kubeproof.conformance.commands.options import Assignments, Count, Invariants, Options, reject_option
-from kubeproof.conformance.run.details.failover import OUTAGE_HAZARDS
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.results.details.failover import OUTAGE_HAZARDS
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class FailoverOptions(Options):

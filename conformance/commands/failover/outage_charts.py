@@ -12,9 +12,9 @@ from math import ceil
 from typing import NamedTuple
 
 from kubeproof.conformance.commands.failover.outages import find_excess, format_cell, name_column
-from kubeproof.conformance.run.details.failover import FailoverDetails, OutageTimes
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.failover import FailoverDetails, OutageTimes
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 
 TICKS = 5
 

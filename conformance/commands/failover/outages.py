@@ -10,9 +10,9 @@ from msgspec import structs
 
 from kubeproof.conformance.report.diagnosis import Note, Table, make_table
 from kubeproof.conformance.report.tables import GAP
-from kubeproof.conformance.run.details.failover import TWO_LEADERS, FailoverDetails, OutageTimes
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.failover import TWO_LEADERS, FailoverDetails, OutageTimes
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 
 SUBJECTS = {
     "api-writes": "API writes",

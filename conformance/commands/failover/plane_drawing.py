@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.failover import PlaneLayout
+from kubeproof.conformance.run.results.details.failover import PlaneLayout
 
 COLUMN = 190
 MARGIN = 16

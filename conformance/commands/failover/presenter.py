@@ -13,10 +13,10 @@ from kubeproof.conformance.commands.failover import causes, outage_charts, outag
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, merge, name_input
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import FailoverDetails
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.failover import FailoverDetails
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 
 
 class FailoverPresenter(Presenter[FailoverDetails]):

@@ -8,7 +8,13 @@ from kubeproof.conformance.commands.failover.outages import state_condition
 from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.failover import ASSUMED, STEPS_ACCEPTED, FailoverDetails, ProcedureLayout, StepLayout
+from kubeproof.conformance.run.results.details.failover import (
+    ASSUMED,
+    STEPS_ACCEPTED,
+    FailoverDetails,
+    ProcedureLayout,
+    StepLayout,
+)
 
 
 def list_problems(rows: Sequence[FailoverDetails]) -> Iterator[Problem]:

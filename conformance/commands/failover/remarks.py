@@ -8,8 +8,8 @@ from kubeproof.conformance.commands.failover.outages import SUBJECTS, find_exces
 from kubeproof.conformance.outages.advice.caveats import assume_correct_code
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.report.diagnosis import Note
-from kubeproof.conformance.run.details.failover import STEPS_ACCEPTED, FailoverDetails
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.results.details.failover import STEPS_ACCEPTED, FailoverDetails
+from kubeproof.conformance.run.text.english import join_with_and
 
 Rows = Sequence[FailoverDetails]
 FULL_SEARCH = "--search tries more faults, and explains each hazard"

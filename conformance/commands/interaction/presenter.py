@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from kubeproof.conformance.report.diagnosis import Fix, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.raft import InteractionDetails
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.raft import InteractionDetails
+from kubeproof.conformance.run.text.english import format_count
 
 AFTER_MISMATCH = "correct the expected output in the file, or let --rewrite replace it by the actual one"
 

@@ -13,8 +13,8 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.model.causes import Reason, decode_cause
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.manifests import (
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.manifests import (
     BaseDetails,
     Brief,
     ClusterStep,
@@ -24,9 +24,9 @@ from kubeproof.conformance.run.details.manifests import (
     ManifestWarning,
     Repair,
 )
-from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Doubt
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 class Symptom(NamedTuple):

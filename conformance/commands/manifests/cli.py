@@ -21,7 +21,7 @@ from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.commands.manifests.job import check_manifests, collect_results, generate_event_jobs
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

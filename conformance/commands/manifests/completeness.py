@@ -12,7 +12,7 @@ from pathlib import Path
 from kubeproof.conformance.commands.configuration import expand_patterns, read_project
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications
 
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from kubeproof.conformance.commands.configured_folder import find_in_folder
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.place import Place
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.place import Place
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 
 

@@ -13,12 +13,12 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.manifests.options import ManifestsOptions
 from kubeproof.conformance.commands.options import list_assignments
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.internal_errors import explain_crash
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import reject_long_names
-from kubeproof.conformance.run.progress import is_progress_shown, show_progress
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.internal_errors import explain_crash
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.machine import reject_long_names
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.text.progress import is_progress_shown, show_progress
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.planning.searches import Prepared

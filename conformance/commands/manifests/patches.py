@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from kubeproof.conformance.commands.manifests.causes import Cause
 from kubeproof.conformance.report.diagnosis import Note
 from kubeproof.conformance.report.screen import name_place
-from kubeproof.conformance.run.details.manifests import Suggestion
+from kubeproof.conformance.run.results.details.manifests import Suggestion
 
 
 def format_best_patches(causes: Sequence[Cause]) -> tuple[str, ...]:

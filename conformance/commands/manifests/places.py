@@ -14,9 +14,9 @@ from pathlib import Path
 
 from kubeproof.conformance.commands.configuration import FILE, OWN_FILE
 from kubeproof.conformance.report.fields import get_evidence
-from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.manifests import Place
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location, read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, KUSTOMIZATIONS, SUFFIXES
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.locating import SourceIndex, locate_in_chart

@@ -13,10 +13,10 @@ from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Diagnosis, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.manifests import BaseDetails, Failure, ManifestsDetails, ManifestViolation
-from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.manifests import BaseDetails, Failure, ManifestsDetails, ManifestViolation
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_violated
 
 
 @dataclass

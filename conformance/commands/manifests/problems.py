@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.manifests import (
+from kubeproof.conformance.run.results.details.manifests import (
     Failure,
     ManifestsDetails,
     ManifestViolation,
@@ -24,9 +24,9 @@ from kubeproof.conformance.run.details.manifests import (
     Repair,
     Suggestion,
 )
-from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
-from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.gaps import Doubt
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 HEADLINE_LENGTH_MAX = 87

@@ -14,11 +14,11 @@ from kubeproof.conformance.commands.manifests.wording import CLAIMS, join_claims
 from kubeproof.conformance.manifests.model.events import name_event
 from kubeproof.conformance.report.diagnosis import Note, make_table
 from kubeproof.conformance.report.opening import format_release
-from kubeproof.conformance.run.details.manifests import BaseDetails, Exemption, ManifestsDetails, Repairs
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.properties import list_checked, list_unchecked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import BaseDetails, Exemption, ManifestsDetails, Repairs
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 CLAIMS_MAX = 3

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.manifests.model.events import name_event
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 
 CLAIMS = {

@@ -39,7 +39,7 @@ from kubeproof.impl.release import DEFAULT_RELEASE
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from kubeproof.conformance.run.demands import Demand
+    from kubeproof.conformance.run.results.demands import Demand
     from kubeproof.conformance.workers.cluster import Cluster
 
 

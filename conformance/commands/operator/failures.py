@@ -10,10 +10,10 @@ from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, NO_EXI
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.screen import STEPS_MAX
-from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup, KnownHazard
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import LONGEST_TEXT, format_count
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.campaign import CampaignEvent, FailureGroup, KnownHazard
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import LONGEST_TEXT, format_count
 
 DIFF_MAX = 12
 LOG_ENDS = 3

@@ -10,13 +10,13 @@ from kubeproof.conformance.commands.operator.options import CampaignOptions, Ope
 from kubeproof.conformance.operators.demands import demand_stub, list_campaign_demands
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import Options, split_command
-from kubeproof.conformance.run.configuration import read_pattern
-from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import add_demands
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.configuration import read_pattern
+from kubeproof.conformance.run.settings.releases import GivenRelease, check_release
+from kubeproof.conformance.run.settings.unmet import add_demands
+from kubeproof.conformance.run.text.progress import show_progress
 
 
 def make_jobs(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.commands.options import Options, Seconds
 from kubeproof.conformance.operators.harness.surroundings import Network
 from kubeproof.conformance.operators.options import PATIENCE_S
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class CampaignOptions(Options, kw_only=True):

@@ -18,11 +18,11 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes, note_unchecked
-from kubeproof.conformance.run.details.campaign import CampaignDetails, FailureGroup, ReachedLimit
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.campaign import CampaignDetails, FailureGroup, ReachedLimit
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 
 REMARKS_MAX = 3
 """So many of the campaign's remarks stand in the scope. Those that call for action come first."""

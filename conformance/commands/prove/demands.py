@@ -8,12 +8,12 @@ from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.text import split_subject
 from kubeproof.conformance.proofs.custom_file import is_file_name
 from kubeproof.conformance.proofs.releases import read_etcd_release
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.proof import ProofDetails, SolverDetails
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.proof import ProofDetails, SolverDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import suggest_similar
+from kubeproof.conformance.run.settings.unmet import report_unmet
 
 RELEASE = Demand(
     DemandKind.VALUE,

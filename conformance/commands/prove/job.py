@@ -11,9 +11,9 @@ from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.prove.options import ProveOptions
 from kubeproof.conformance.commands.prove.presenter import ProofPresenter
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.releases import GivenRelease
+from kubeproof.conformance.run.text.progress import show_progress
 
 
 def make_jobs(options: ProveOptions, execution: Execution, default_release: GivenRelease = None) -> Iterator[Job]:

@@ -13,11 +13,11 @@ from kubeproof.conformance.commands.prove.text import SPECS_MAX, choose_heading,
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, make_table, merge
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.proof import MutantDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Limit, name_reached_limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.proof import MutantDetails
+from kubeproof.conformance.run.results.gaps import Limit, name_reached_limits
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 
 
 def diagnose_mutants(results: Sequence[Result], limits: Sequence[Limit], *, explain: bool) -> Diagnosis:

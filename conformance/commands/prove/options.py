@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, reject_option
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class ProveOptions(Options):

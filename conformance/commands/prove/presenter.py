@@ -13,10 +13,10 @@ from kubeproof.conformance.commands.requirements import decide_expectation
 from kubeproof.conformance.report.diagnosis import Diagnosis, merge
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.proof import MutantDetails, ProofDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

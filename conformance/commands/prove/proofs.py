@@ -13,10 +13,16 @@ from kubeproof.conformance.commands.prove import text
 from kubeproof.conformance.commands.prove.shipped import ShippedProofs, split_claim
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Table, make_table, merge
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.proof import STOPS_WRITING, NamedHypothesis, ProofDetails, group_hypotheses, warn_of_unmet
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.proof import (
+    STOPS_WRITING,
+    NamedHypothesis,
+    ProofDetails,
+    group_hypotheses,
+    warn_of_unmet,
+)
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.models.catalogue import LINKS, NAMES, THEOREM
 
 NAMES_MAX = 8

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.report.diagnosis import Table, make_table
-from kubeproof.conformance.run.details.proof import NamedHypothesis, ProofDetails
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.results.details.proof import NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.models.coverage import INHERITED, INHERITED_SENTENCE, get_coverage
 
 UNPROVEN = "; this is assumed of the underlying systems, without a proof"

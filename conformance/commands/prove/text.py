@@ -12,9 +12,9 @@ from msgspec import UNSET, structs
 
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Table, make_table
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.proof import MutantDetails, ProofDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 SPECS_MAX = 3
 """Of more specifications than this, the default output only counts what has passed."""

@@ -10,7 +10,7 @@ from kubeproof.conformance.commands.job import Job, hash_inputs
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 
 
 def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
@@ -34,7 +34,7 @@ def make_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
 
 def _make_real_jobs(options: ReplayOptions, execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.real_replay.replay import RealCluster
-    from kubeproof.conformance.run.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 
     execution.resources.enter_context(interrupt_on_signals())
     cluster = execution.resources.enter_context(closing(RealCluster(options.read_lasting())))

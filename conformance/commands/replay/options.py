@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, reject_option
-from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.durations import parse_duration
 
 
 class ReplayOptions(Options):

@@ -14,13 +14,13 @@ from kubeproof.conformance.report.fields import get_evidence, get_line
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Evidence, Place, PropertyViolation
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import WHOLE_EVENT
-from kubeproof.conformance.run.english import format_step_count
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.replay.difference import WHOLE_EVENT
+from kubeproof.conformance.run.results.details.evidence import Evidence, Place, PropertyViolation
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_violated
+from kubeproof.conformance.run.text.english import format_step_count
 
 if TYPE_CHECKING:
     from kubeproof.conformance.report.pictures import Picture

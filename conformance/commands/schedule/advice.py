@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.placement import NodeRejection
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.placement import NodeRejection
 from kubeproof.impl.scheduler.plugins import inter_pod_affinity, node_resources_fit, volume_restrictions
 
 CLAIMS = "give the pod PersistentVolumeClaims that exist and that a node can mount (`kubectl describe pvc` shows their state)"

@@ -6,8 +6,8 @@ from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.releases import check_release
 
 
 def make_jobs(options: ScheduleOptions, _execution: Execution) -> list[Job]:

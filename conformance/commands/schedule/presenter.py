@@ -13,11 +13,11 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, ma
 from kubeproof.conformance.report.opening import format_release
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.placement import PlacementDetails
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.placement import PlacementDetails
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""

@@ -27,7 +27,7 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.configured_folder import read_configured_release
 from kubeproof.conformance.commands.simulate.job import make_jobs
 from kubeproof.conformance.commands.simulate.options import DEFAULTS, SimulateOptions
-from kubeproof.conformance.run.output_kinds import SIMULATION
+from kubeproof.conformance.run.disk.output_kinds import SIMULATION
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.failures import SIMULATION, find_id
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.simulation import ALL_FAULTS
+from kubeproof.conformance.run.replay.simulation import ALL_FAULTS
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.failures import SIMULATION, find_id
 
 BUG = Demand(DemandKind.VALUE, "--bug")
 """No run that holds uses it, since only a violation shows that a run has come to an injected bug."""

@@ -19,10 +19,10 @@ from kubeproof.conformance.commands.simulate.demands import list_demands, note_i
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.simulate.presenter import SimulationPresenter
 from kubeproof.conformance.commands.table import prefer
-from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.disk.replacing import list_mentioned, require_replaceable
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.replacing import list_mentioned, require_replaceable
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.result import Result
 
 SimulateSeed = Callable[[int, Limits], Result]
 

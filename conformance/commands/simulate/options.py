@@ -14,10 +14,10 @@ from kubeproof.conformance.commands.options import (
     reject_option,
     require_distinct_settings,
 )
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.output_kinds import SIMULATION
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.replacing import Output
+from kubeproof.conformance.run.disk.output_kinds import SIMULATION
+from kubeproof.conformance.run.disk.replacing import Output
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
 class SimulateOptions(Options):

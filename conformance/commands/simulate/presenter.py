@@ -16,13 +16,13 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.opening import list_amounts, point_to_help
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.properties import list_checked
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
+from kubeproof.conformance.run.settings.properties import list_checked
+from kubeproof.conformance.run.text.english import format_count
 
 CLAIMS_SHOWN = 3
 MAIN_PROPERTIES = (

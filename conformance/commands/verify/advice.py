@@ -15,9 +15,9 @@ from kubeproof.conformance.commands.verify.membership import find_parts_of_scena
 from kubeproof.conformance.commands.verify.parts import PARTS, Part, name_parts
 from kubeproof.conformance.commands.verify.simulations import SIMULATED
 from kubeproof.conformance.report.presenter import AnyPresenter
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import load, load_in_default_release, select_release
 from kubeproof.impl.release import DEFAULT_RELEASE
 

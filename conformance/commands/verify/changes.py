@@ -6,8 +6,8 @@ another check reports. So such a result fails the job, and the command that pins
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 
 PIN_COMMAND = "python -m tools.seeds"

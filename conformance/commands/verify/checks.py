@@ -24,15 +24,15 @@ from kubeproof.conformance.commands.verify.long_runs import PLANTED, check_plant
 from kubeproof.conformance.commands.verify.simulations import Simulation, check_pinned, list_pinned_seeds, list_pinned_systems
 from kubeproof.conformance.explore.compiled.compiling import expect_states, force_machine_code
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import AS_EXPECTED, list_unchecked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED, list_unchecked
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 from kubeproof.conformance.scenarios.scenario import Scenario, list_shipped, load_in_default_release

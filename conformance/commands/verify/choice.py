@@ -24,7 +24,7 @@ from kubeproof.conformance.commands.options import reject_option
 from kubeproof.conformance.commands.verify.entries import list_entries
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import SHARED_KEYS, Project
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import peek_header
 
 UNCONFIGURED = (

@@ -15,9 +15,9 @@ from kubeproof.conformance.commands.verify.changes import has_expected_outcome
 from kubeproof.conformance.commands.verify.components import list_specifications
 from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.report.fields import get_kept_time
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 
 CLAIMS = Path(__file__).with_name("claims.tsv")
 NO_CODE = "no code: "

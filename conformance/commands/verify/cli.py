@@ -32,11 +32,11 @@ from kubeproof.conformance.commands.verify.summary import write_summary
 from kubeproof.conformance.report.diagnosis import Diagnosis
 from kubeproof.conformance.report.presenter import AnyPresenter
 from kubeproof.conformance.report.together import diagnose_all
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import DIFF, SUMMARY
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.output_kinds import DIFF, SUMMARY
-from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.progress import show_position
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster

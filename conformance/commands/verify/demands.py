@@ -21,11 +21,11 @@ from kubeproof.conformance.manifests.results.demands import (
     list_setting_demands,
     report_demands,
 )
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import list_checked, list_property_ids
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_checked, list_property_ids
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import make_demand
 from kubeproof.conformance.systems.kubernetes.invariants.static import list_changed

@@ -19,15 +19,15 @@ from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.work import ProofOptions
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import restore_account
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unfinished import PACKAGE
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import restore_account
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.scenarios.designs import explore_design_file
 from kubeproof.models.typed_store import Design
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.run.details.manifests import BaseDetails, ManifestsDetails, ManifestWarning
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import BaseDetails, ManifestsDetails, ManifestWarning
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.inputs.remote.downloads import Downloads

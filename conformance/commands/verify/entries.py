@@ -30,9 +30,9 @@ from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import ConformTable, Node, Project, Refining
-from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import Keys
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 FIRST_KEYS = ("failover", "operators", "conform", "prove", "designs", "check", "replay", "explore", "models", "nodes")
 """The order of the results. Any other key whose entries are options follows these."""

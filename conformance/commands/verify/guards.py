@@ -14,8 +14,8 @@ from kubeproof.conformance.commands.verify.changes import has_expected_outcome
 from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.refinement.guards import list_exempt_guards, list_guards
 from kubeproof.conformance.report.diagnosis import Note
-from kubeproof.conformance.run.details.exploration import ExplorationDetails
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.models.catalogue import load
 
 MEASURED = (

@@ -31,12 +31,12 @@ from kubeproof.conformance.commands.verify.parts import select_parts
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result, point_at_key
 from kubeproof.conformance.commands.verify.turns import Turns
-from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.disk.replacing import Output
+from kubeproof.conformance.run.disk.unfinished import UnfinishedResults
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.replacing import Output
-from kubeproof.conformance.run.result import InputError, InvalidInput, Result
-from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.results.result import InputError, InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import EXIT_CODES, Verdict
+from kubeproof.conformance.run.settings.configuration import reject_key
 
 PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 """With a ray cluster, each job of these entries runs on one worker."""

@@ -11,12 +11,12 @@ from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
 from kubeproof.conformance.nodes.long_runs.properties import Failure
 from kubeproof.conformance.nodes.long_runs.reference import create_reference
 from kubeproof.conformance.nodes.long_runs.run import draw_run
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 
 RUNS = 150
 PLANTED = {

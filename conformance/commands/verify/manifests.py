@@ -21,11 +21,11 @@ from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.commands.verify.project_errors import attribute_result
 from kubeproof.conformance.commands.verify.repairs import Repairer
-from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.internal_errors import explain_crash
-from kubeproof.conformance.run.machine import MachineFault, collect_faults, reject_long_names
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.internal_errors import explain_crash
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.machine import MachineFault, collect_faults, reject_long_names
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.configuration import Keys
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.planning.searches import Prepared, Searches

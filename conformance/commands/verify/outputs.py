@@ -9,8 +9,8 @@ import msgspec
 
 from kubeproof.conformance.commands.configuration import HERE, expand_patterns, find_configuration, name_configuration
 from kubeproof.conformance.commands.verify.project import Project
-from kubeproof.conformance.run.replacing import Input, Output, list_mentioned, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.replacing import Input, Output, list_mentioned, require_replaceable
+from kubeproof.conformance.run.results.result import InvalidInput
 
 NO_INPUTS = ("out", "exclude", "accept", "invariants", "always", "eventually", "kinds", "only")
 """The text of these keys is never a file to read, although it may resemble one."""

@@ -22,11 +22,11 @@ from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
 from kubeproof.conformance.report.problems import list_gap_reasons, make_fixes
 from kubeproof.conformance.report.together import diagnose_all, format_time, has_failed
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import GapKind, name_reached_limits
-from kubeproof.conformance.run.progress import is_progress_shown, show_position
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import GapKind, name_reached_limits
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
+from kubeproof.conformance.run.text.progress import is_progress_shown, show_position
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 
 CHANGES_MAX = 5

@@ -27,9 +27,9 @@ from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions
 from kubeproof.conformance.commands.simulate.options import SimulateOptions
 from kubeproof.conformance.manifests.settings import Accept
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.releases import GivenRelease, check_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.settings.releases import GivenRelease, check_release
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
 
 Host = Annotated[

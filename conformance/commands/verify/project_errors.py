@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.commands.configuration import HERE, locate_error, matches_nothing, read_table
-from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.result import InputError, InvalidInput, Result
+from kubeproof.conformance.run.results.result import InputError, InvalidInput, Result
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
 
 UNMATCHED = "no file matches this pattern; add such files, or correct or remove the pattern"
 

@@ -8,7 +8,7 @@ from kubeproof.conformance.commands.verify.parts import Part
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.workers.executor import Executor
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models.catalogue import NAMES

@@ -11,13 +11,13 @@ from pathlib import Path
 import msgspec
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 
 
 class RecordedRun(msgspec.Struct, forbid_unknown_fields=True):

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.commands.execution import Execution
-from kubeproof.conformance.run.details.manifests import BaseDetails, Repairs
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import BaseDetails, Repairs
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 if TYPE_CHECKING:
     from kubeproof.conformance.manifests.planning.searches import Searches

@@ -24,7 +24,7 @@ from kubeproof.conformance.commands.verify.components import list_designs
 from kubeproof.conformance.commands.verify.membership import find_parts_of_scenario
 from kubeproof.conformance.commands.verify.parts import PARTS, PAUSED_LEADERS, Part, find_part_of_recording
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 
 

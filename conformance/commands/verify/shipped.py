@@ -30,20 +30,20 @@ from kubeproof.conformance.commands.verify.recorded_runs import check_recorded_r
 from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection
 from kubeproof.conformance.commands.verify.totals import SCOPE_WIDTH
 from kubeproof.conformance.explore.compiled.compiling import is_large, postpone_machine_code
-from kubeproof.conformance.run import unfinished
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.kinds import read_details
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.disk import unfinished
+from kubeproof.conformance.run.disk.kept import Entry
+from kubeproof.conformance.run.disk.unfinished import PACKAGE, UnfinishedResults
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import restore_account
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unfinished import PACKAGE, UnfinishedResults
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.kinds import read_details
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import restore_account
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.findings import UNVIOLATED

@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.catalogue import load_simulation
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.properties import AS_EXPECTED
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.simulate import VARIED_EVENTS, run_plan

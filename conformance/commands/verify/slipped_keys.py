@@ -8,8 +8,8 @@ from __future__ import annotations
 from typing import Any
 
 from kubeproof.conformance.commands.verify.project import Project
-from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert, reject_key
 
 
 def reject_slipped_invariants(project: Project) -> None:

@@ -20,13 +20,13 @@ from kubeproof.conformance.commands.verify.membership import find_parts_of_scena
 from kubeproof.conformance.commands.verify.parts import PAUSED_LEADERS, WHOLE, Part, find_part_of_recording
 from kubeproof.conformance.commands.verify.simulations import SIMULATED
 from kubeproof.conformance.report.diagnosis import Note, Table, make_table
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, SweepSummary
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.properties import list_violated
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, SweepSummary
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.properties import list_violated
+from kubeproof.conformance.run.text.english import format_count
 
 HEADS = ("part", "proven", "checked on the reference", "searches", "states", "single runs", "real traces")
 SAMPLE_SIZES = ("worlds", "seeds")

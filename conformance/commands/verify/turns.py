@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.commands.job import Job, split_job
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import FirstTurn, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 class Turns:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.run.features import Feature, Support
+from kubeproof.conformance.run.results.features import Feature, Support
 
 BOOKMARKS = "bookmarks"
 FINALIZERS = "finalizers"

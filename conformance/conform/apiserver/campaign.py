@@ -30,9 +30,9 @@ from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix

@@ -20,9 +20,9 @@ from kubeproof.conformance.conform.apiserver.resources import Resource
 from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.operations import PATCHES
 from kubeproof.impl.client.requests import Object

@@ -21,7 +21,7 @@ from kubeproof.conformance.conform.apiserver.survey import Survey
 from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
 from kubeproof.conformance.conform.real_replay.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.record.etcd.client import Failed
-from kubeproof.conformance.run.fault_commands import run_fault_command
+from kubeproof.conformance.run.process.fault_commands import run_fault_command
 from kubeproof.impl.store.requests import CompactionRequest, RangeRequest
 
 NEW_LEADER = "new-leader"

@@ -16,13 +16,13 @@ from kubeproof.conformance.conform.apiserver.hazards import excuse_old_etcd
 from kubeproof.conformance.conform.apiserver.journal import Entry
 from kubeproof.conformance.conform.apiserver.resources import NAMESPACES
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, check_entries
-from kubeproof.conformance.run.acceptance import omit_accepted
-from kubeproof.conformance.run.decision import Account, Decision
-from kubeproof.conformance.run.details.apiserver import Guarantee
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.features import Feature, Support, merge_features
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account, Decision
+from kubeproof.conformance.run.results.details.apiserver import Guarantee
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.features import Feature, Support, merge_features
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import omit_accepted
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SPARES_OLD_ETCD, SUCCEEDS, Property
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import BLAMELESS, rank_finding

@@ -15,9 +15,9 @@ from kubeproof.conformance.conform.apiserver.campaign import Record
 from kubeproof.conformance.conform.apiserver.faults import COMPACT_DELETION
 from kubeproof.conformance.conform.apiserver.journal import WATCH
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.findings import Excuse, Releases, Version, apply_excuses
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.findings import Excuse, Releases, Version, apply_excuses
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUCCEEDS
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards

@@ -15,7 +15,7 @@ from threading import Lock
 
 import msgspec
 
-from kubeproof.conformance.run.fault_commands import STALL_S
+from kubeproof.conformance.run.process.fault_commands import STALL_S
 from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import Required, StoreTraffic

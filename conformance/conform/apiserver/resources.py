@@ -13,10 +13,10 @@ from typing import Any
 from kubeproof.conformance.conform.apiserver.absences import Absences
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.client import Client
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, read_documents
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -17,17 +17,17 @@ from kubeproof.conformance.conform.apiserver.journal import REQUEST, Entry, enco
 from kubeproof.conformance.conform.apiserver.resources import BUILT_IN, CUSTOM
 from kubeproof.conformance.conform.apiserver.shrinking import JournalFinding, shrink
 from kubeproof.conformance.conform.apiserver.steps import list_steps
-from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key
-from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
-from kubeproof.conformance.run.fault_commands import demand_effect
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import RUN
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.output_kinds import RUN
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.fault_commands import demand_effect
+from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key
 
 KIND = "conform"
 

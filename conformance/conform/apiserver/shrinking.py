@@ -10,9 +10,9 @@ from collections.abc import Collection, Hashable, Iterator, Sequence
 
 from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS
 from kubeproof.conformance.conform.apiserver.journal import FAULT, FIRST_LINE, Entry, encode_run
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import HAZARDS
 

@@ -11,8 +11,8 @@ from urllib.parse import parse_qsl, urlsplit
 
 from kubeproof.conformance.conform.apiserver.client import list_items
 from kubeproof.conformance.conform.apiserver.journal import FAULT, FIRST_LINE, REQUEST, Entry
-from kubeproof.conformance.run.details.apiserver import LaneStep
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.results.details.apiserver import LaneStep
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.fields import at

@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.apiserver.testbed import MARKER, Testbed
 from kubeproof.conformance.conform.apiserver.watches import RETRY_S, Watch
 from kubeproof.conformance.conform.apiserver.work import ATTEMPTS
 from kubeproof.conformance.conform.apiserver.writes import IDEMPOTENT, Change, State, Write, list_writes
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 

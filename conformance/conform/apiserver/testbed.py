@@ -29,11 +29,11 @@ from kubeproof.conformance.record.kubernetes.leftovers import Leftover, make_rel
 from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.retries import TRANSIENT, send_with_retries
 from kubeproof.conformance.record.kubernetes.sender import Sender
-from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
-from kubeproof.conformance.run.features import NUMERIC_VERSIONS
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.fault_commands import RECOVERY_FACTOR
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.features import NUMERIC_VERSIONS
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver import messages
 from kubeproof.impl.client.requests import Object

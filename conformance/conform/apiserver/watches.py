@@ -27,8 +27,8 @@ from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.record.kubernetes import client as http
 from kubeproof.conformance.record.kubernetes.cleanup import JSON
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import Object
 

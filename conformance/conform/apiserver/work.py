@@ -23,7 +23,7 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS, Request, Response
 from kubeproof.conformance.conform.apiserver.journal import Journal
 from kubeproof.conformance.conform.apiserver.watches import Watch
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SUCCEEDS
 
 ATTEMPTS = 3

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S
 from kubeproof.conformance.record.kubernetes.sender import Sender
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, name, namespace
 from kubeproof.impl.apiserver.messages import Response

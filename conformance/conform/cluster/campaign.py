@@ -34,13 +34,13 @@ from kubeproof.conformance.conform.cluster.survey import (
 )
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.run.acceptance import try_accept
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import try_accept
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER, pods_that_fit_are_bound
 from kubeproof.impl.control_plane.names import SCHEDULER

@@ -22,8 +22,8 @@ from kubeproof.conformance.conform.cluster.comparison.reference import collect_p
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object, take_step
 from kubeproof.conformance.operators.harness.inputs import Step, Verb
-from kubeproof.conformance.run.details.cluster import MeasuredOutage
-from kubeproof.conformance.run.fault_commands import STALL_S, run_fault_command
+from kubeproof.conformance.run.process.fault_commands import STALL_S, run_fault_command
+from kubeproof.conformance.run.results.details.cluster import MeasuredOutage
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_active, is_healthy, labels, node_of
 from kubeproof.impl.client.requests import get
 

@@ -11,8 +11,8 @@ from kubeproof.conformance.conform.cluster.repeating import Sighting
 from kubeproof.conformance.conform.real_replay.client import API_SERVER
 from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY
 from kubeproof.conformance.operators.harness.record import find_witness
-from kubeproof.conformance.run.features import Feature, Support, merge_features
-from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.results.features import Feature, Support, merge_features
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
 
 

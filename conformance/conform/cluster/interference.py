@@ -23,7 +23,7 @@ from kubeproof.conformance.conform.cluster.refusals import (
 )
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.conform.cluster.survey import find_foreign_taints
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, name, node_of
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.control_plane.names import SCHEDULER

@@ -18,7 +18,7 @@ from kubeproof.conformance.conform.cluster.refusals import make_dry_run
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed
 from kubeproof.conformance.conform.cluster.steps import furnish, make_object
 from kubeproof.conformance.conform.cluster.trace.completion import complete, join_path
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Difference
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import compare_values

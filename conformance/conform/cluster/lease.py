@@ -17,7 +17,7 @@ from http import HTTPStatus
 from kubeproof.conformance.conform.cluster.api import Api, describe_response
 from kubeproof.conformance.conform.cluster.isolation import PREFIX, RUN
 from kubeproof.conformance.record.kubernetes.retries import TRANSIENT
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, labels, name, parse_epoch_seconds
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.requests import LEASES, create, delete_by_name, get, merge

@@ -21,9 +21,9 @@ from kubeproof.conformance.operators.harness.control_plane.replacement import BI
 from kubeproof.conformance.operators.harness.control_plane.steps import describe_step, list_requests
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import Plan, parse_plan, read_plan
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.serve.manifests import message_of
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type_problem
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET

@@ -28,13 +28,13 @@ from kubeproof.conformance.operators.harness.control_plane.steps import describe
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.record.kubernetes.retries import UNAVAILABLE
-from kubeproof.conformance.run.acceptance import make_key
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.cluster import MeasuredOutage
-from kubeproof.conformance.run.fault_commands import demand_effect
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.process.fault_commands import demand_effect
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.cluster import MeasuredOutage
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import make_key
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,

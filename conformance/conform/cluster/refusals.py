@@ -9,7 +9,7 @@ from http import HTTPStatus
 from kubeproof.conformance.conform.cluster.api import Api, add_type, describe_response, get_resource
 from kubeproof.conformance.conform.cluster.isolation import list_fields
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, condition, items, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import create, get

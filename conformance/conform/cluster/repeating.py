@@ -15,9 +15,9 @@ from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.operators.harness.record import find_witness
-from kubeproof.conformance.run.acceptance import make_key
-from kubeproof.conformance.run.findings import AnyFinding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.settings.acceptance import make_key
 from kubeproof.impl.release import Release
 
 REPETITIONS = 2

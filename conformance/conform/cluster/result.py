@@ -35,24 +35,24 @@ from kubeproof.conformance.operators.demands import account_for_images, collect_
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.leftovers import print_leftovers
-from kubeproof.conformance.run.acceptance import omit_accepted, try_accept
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
-from kubeproof.conformance.run.fault_commands import demand_effect
-from kubeproof.conformance.run.features import Feature, Support
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import PLAN, RUN
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.disk.replacing import Input, Output, require_replaceable
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.output_kinds import PLAN, RUN
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.replacing import Input, Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.fault_commands import demand_effect
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.cluster import ClusterDetails, ClusterDifference
+from kubeproof.conformance.run.results.features import Feature, Support
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header
+from kubeproof.conformance.run.settings.acceptance import omit_accepted, try_accept
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace
 from kubeproof.conformance.systems.kubernetes.rules.placement import DEFAULT_SCHEDULER
 from kubeproof.impl.control_plane.names import SCHEDULER

@@ -27,7 +27,7 @@ from kubeproof.conformance.conform.cluster.watches import RELIST, Event, Watches
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S, send_with_retries
 from kubeproof.conformance.record.kubernetes.stream import format_now
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, name, node_of, uid
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -11,7 +11,7 @@ from kubeproof.conformance.conform.cluster.sandbox import Sandbox
 from kubeproof.conformance.operators.harness.control_plane.steps import is_taken
 from kubeproof.conformance.operators.harness.inputs import Selection, Step
 from kubeproof.conformance.operators.plan.steps import NODE_STARTS
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.manifests import HEADERS, QUERY
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, condition, labels, name, namespace
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -26,7 +26,7 @@ from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.record.kubernetes.retries import RETRY_S
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, items, name, node_of, selects_node
 from kubeproof.impl.control_plane.names import SCHEDULER

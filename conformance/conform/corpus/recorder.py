@@ -21,10 +21,10 @@ from kubeproof.conformance.conform.real_replay.control_plane import require_exec
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE
 from kubeproof.conformance.record.etcd.server import EtcdFailed
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.text.english import format_count
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.corpus.case import STEP_S, Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.workers.processes import Processes

@@ -30,9 +30,11 @@ from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.properties import make_group_id
-from kubeproof.conformance.run.acceptance import NO_NEW_DIFFERENCE, get_accepted_keys, make_key, try_accept
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.campaign import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.campaign import (
     CampaignEvent,
     ComponentDetails,
     ExplanationLine,
@@ -40,16 +42,14 @@ from kubeproof.conformance.run.details.campaign import (
     PlanViolation,
     ReferenceDifference,
 )
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import NO_NEW_DIFFERENCE, get_accepted_keys, make_key, try_accept
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_count, join_with_and
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import SAME_OUTCOMES, CaseMismatch
 from kubeproof.conformance.systems.kubernetes.corpus.families import CLEAN_UP_FLAG, FAMILIES, FLAGS

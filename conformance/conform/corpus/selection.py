@@ -7,8 +7,8 @@ from collections.abc import Collection
 
 from kubeproof.conformance.conform.components import Component
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES, KINDS, Family
 from kubeproof.conformance.systems.kubernetes.corpus.files import get_shipped_path, read_shipped

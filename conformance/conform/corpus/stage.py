@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.real_replay.control_plane import Process
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.sandbox.activity import get_probe
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.systems.kubernetes.corpus.case import (
     COLD_STEPS,
     REFUSAL_S,

@@ -21,10 +21,10 @@ from kubeproof.conformance.conform.elector.scene import Scene
 from kubeproof.conformance.conform.elector.scripts import Test
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
 from kubeproof.conformance.operators.harness.control_plane.server import LEADER
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.trace.causes import NO_DEADLINE
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import ADMIN, HARNESS, Options, Pings, Timers, Trace

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.elector.campaign import Plan
 from kubeproof.conformance.conform.elector.scripts import RELEASE
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.systems.election.trace import hazards
 from kubeproof.conformance.systems.election.trace.changes import list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Trace

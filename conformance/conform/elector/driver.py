@@ -12,7 +12,7 @@ from typing import NamedTuple, Protocol
 
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
 from kubeproof.conformance.operators.harness.control_plane.endpoint import Call, ConnectionReset, Stream
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.election.trace.events import READS, Fault
 from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Response

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple, cast
 
 from kubeproof.conformance.conform.elector.campaign import CheckedTest
-from kubeproof.conformance.run.details.elector import ElectorExample, ElectorFinding
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.details.elector import ElectorExample, ElectorFinding
 from kubeproof.conformance.systems.election.trace.causes import CAUSES, NEVER_LEADS, STEALS
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, LEADS, OUTPUT_MS
 from kubeproof.conformance.systems.election.trace.events import FIRST_LINE, Trace

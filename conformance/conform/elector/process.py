@@ -20,7 +20,7 @@ from kubeproof.conformance.operators.harness.sandbox.environment import prepare_
 from kubeproof.conformance.operators.harness.sandbox.load import DelayMeter
 from kubeproof.conformance.operators.harness.sandbox.pod import Host, Pod, Runtime
 from kubeproof.conformance.operators.harness.sandbox.process import Guard, ProcessTree
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate, write_certificate
 from kubeproof.conformance.serve.https import format_listener_url
 from kubeproof.conformance.systems.election.trace.events import Timers

@@ -25,17 +25,17 @@ from kubeproof.conformance.conform.elector.process import Launcher
 from kubeproof.conformance.conform.elector.scripts import FIRST, RELEASE, SURVEYS, TESTS
 from kubeproof.conformance.operators.harness.inputs import LOOPBACK
 from kubeproof.conformance.operators.harness.timing.event_loop import EventLoop
-from kubeproof.conformance.run.acceptance import make_key, try_accept
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding, ElectorTest
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.files import write_atomically
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import LOG, MARK, RUN
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.output_kinds import LOG, MARK, RUN
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.elector import ElectorDetails, ElectorFinding, ElectorTest
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import make_key, try_accept
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.election.trace.checking import list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace

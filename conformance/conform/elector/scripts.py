@@ -33,7 +33,7 @@ from typing import NamedTuple
 from kubeproof.conformance.conform.elector.locks import DURATION, TIMES
 from kubeproof.conformance.conform.elector.scene import OVERTIME, SETTLING_S, Scene
 from kubeproof.conformance.conform.elector.testbed import Unfinished
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Fault
 from kubeproof.conformance.systems.election.trace.progress import compute_patience_s
 from kubeproof.impl.client.requests import Object

@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from kubeproof.conformance.conform.elector.locks import DURATION, RESOURCES, LockFormat, read_spec, recognise_lock
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Action, Arguments, Event, Record, Timers
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.impl.apiserver.alone import Alone

@@ -13,10 +13,10 @@ from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_co
 from kubeproof.conformance.operators.demands import list_used_options
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
-from kubeproof.conformance.run.acceptance import try_accept
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import try_accept
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
 

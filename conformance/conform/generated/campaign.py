@@ -31,11 +31,11 @@ from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR_MAX
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.findings import Excuse
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.findings import Excuse
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.workers.processes import Processes
 
 PLANS_PER_FAULT = 3

@@ -20,7 +20,7 @@ from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key, Record
 from kubeproof.conformance.operators.properties import CONVERGES
-from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.results.findings import Excuse
 from kubeproof.impl.apiserver.strategy import Object
 
 EXCUSES = (*HAZARDS, *KNOWN_BUGS)

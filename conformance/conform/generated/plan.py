@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.generated.grammar import load_families
 from kubeproof.conformance.conform.generated.moves import Move, make_step
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.plan import format_step
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object
 
 NODE_LABELS = ({ZONE: "a", "disk": "ssd"}, {ZONE: "b", "disk": "hdd"}, {ZONE: "a", "disk": "hdd"})

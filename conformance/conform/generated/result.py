@@ -30,8 +30,12 @@ from kubeproof.conformance.operators.harness.faults.faults import describe
 from kubeproof.conformance.operators.ledger import NO_FAULT, Case, Entry, Failure, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import count_limits, describe_failure
-from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.details.campaign import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.disk.output_kinds import MARK
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
+from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.details.campaign import (
     ComponentDetails,
     ExplanationLine,
     FailureGroup,
@@ -39,17 +43,13 @@ from kubeproof.conformance.run.details.campaign import (
     KnownHazard,
     PlanViolation,
 )
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import Excuse
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.output_kinds import MARK
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.findings import Excuse
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
 
 SUBJECT = "generated plans"

@@ -38,11 +38,11 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
-from kubeproof.conformance.run.acceptance import get_accepted_keys, has_key
-from kubeproof.conformance.run.findings import Version
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import ReleaseChoice, choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.findings import Version
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, has_key
+from kubeproof.conformance.run.settings.releases import ReleaseChoice, choose_release
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import FEATURES_SINCE, Release

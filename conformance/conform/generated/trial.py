@@ -21,8 +21,8 @@ from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import FaultKind
 from kubeproof.conformance.operators.harness.record import FaultLimit
 from kubeproof.conformance.operators.oracles import list_triggered_faults
-from kubeproof.conformance.run.acceptance import get_accepted_keys, make_key
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key
 
 REPLAYS = 4
 """A failure may need a tie that the component breaks at random."""

@@ -15,7 +15,7 @@ import yaml
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.run.details.campaign import FailureGroup
+from kubeproof.conformance.run.results.details.campaign import FailureGroup
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, labels, name
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 

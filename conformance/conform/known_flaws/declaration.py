@@ -7,7 +7,7 @@ from typing import Any
 
 from kubeproof.conformance.conform.known_flaws.scene import Scene, parse_version
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.findings import Excuse, Finding, Releases
+from kubeproof.conformance.run.results.findings import Excuse, Finding, Releases
 from kubeproof.impl.release import Behaviour, Older
 
 KeyedFinding = Finding[Key, Any]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses
 from kubeproof.conformance.conform.known_flaws.queries import get_witness
 from kubeproof.conformance.conform.known_flaws.scene import Scene
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, controller, finalizers, uid
 from kubeproof.conformance.systems.kubernetes.rules.ownership import ORPHAN
 

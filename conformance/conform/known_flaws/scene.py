@@ -13,7 +13,7 @@ from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.operators.harness.control_plane.scripts import find_due_rules, load_script
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Operator
 from kubeproof.conformance.operators.harness.record import Key, Record, RecordedWrite, build_history
-from kubeproof.conformance.run.findings import Excuse, Finding, Version, apply_excuses
+from kubeproof.conformance.run.results.findings import Excuse, Finding, Version, apply_excuses
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 

@@ -26,8 +26,8 @@ from kubeproof.conformance.conform.real_replay.requests import get_path, is_step
 from kubeproof.conformance.conform.real_replay.schedule import Schedule
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refuted, wait_for
 from kubeproof.conformance.conform.real_replay.writes import PATIENCE_S, Writes
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import syncs
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.controllers import (
     CLAIM_PROTECTION,

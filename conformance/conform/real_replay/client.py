@@ -16,7 +16,7 @@ from urllib3.exceptions import HTTPError
 
 from kubeproof.conformance.conform.real_replay.requests import RESOURCES, get_path
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.apiserver.messages import Response

@@ -25,11 +25,11 @@ from kubeproof.conformance.conform.real_replay.client import API_SERVER, Client
 from kubeproof.conformance.conform.real_replay.waiting import START_S, Inconclusive, wait_for
 from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.record.etcd import server as etcd
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.orphans import signal_group
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.process.orphans import signal_group
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS

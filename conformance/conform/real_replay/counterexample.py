@@ -16,8 +16,8 @@ from kubeproof.conformance.conform.real_replay.requests import RESOURCES, find_t
 from kubeproof.conformance.conform.real_replay.shapes import is_complete
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error, read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error, read_blocks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario

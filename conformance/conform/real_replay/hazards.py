@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from itertools import combinations, pairwise, permutations
 from typing import NamedTuple
 
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import MANAGER
 from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Containers
 from kubeproof.conformance.systems.kubernetes.objects import fields

@@ -21,16 +21,16 @@ from kubeproof.conformance.conform.real_replay.lasting import Lasting, explain_u
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import LimitReached, Limits, explain_stop
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.story import number_steps
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.english import shortened
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios.replay import REPLAY
 
 ATTEMPTS_MAX = 3

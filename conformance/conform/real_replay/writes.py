@@ -29,8 +29,8 @@ from kubeproof.conformance.conform.real_replay.requests import (
     summarize,
 )
 from kubeproof.conformance.conform.real_replay.waiting import Inconclusive, Refuted, wait_for
-from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import USER
 from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Request

@@ -12,8 +12,8 @@ from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness, build_history
 from kubeproof.conformance.refinement.judge import NotAllowed
-from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.caches import Caches
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid

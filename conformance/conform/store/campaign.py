@@ -44,15 +44,15 @@ from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSI
 from kubeproof.conformance.record.etcd.custom_faults import Fault, Injected, run_under_faults
 from kubeproof.conformance.record.etcd.endpoint import Endpoint, Security, connect_all
 from kubeproof.conformance.record.etcd.load import CLIENT_TIMEOUT_S, Recovery
-from kubeproof.conformance.run.acceptance import get_accepted_keys, is_accepting, make_key, omit_accepted
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.store import StoreFault, StoreMoment
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.fault_commands import RECOVERY_FACTOR
-from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, apply_excuses
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.process.fault_commands import RECOVERY_FACTOR
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.store import StoreFault, StoreMoment
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding, Version, apply_excuses
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key, omit_accepted
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories.subjects import LINEARIZABLE
 
 HOW_TO_COMPACT = "add --compact to check it, which discards the history of the whole store, or --no-compact to omit it"

@@ -22,7 +22,7 @@ from kubeproof.conformance.conform.store.probe import (
     get_revision,
 )
 from kubeproof.conformance.conform.store.writes import decode_conflict
-from kubeproof.conformance.run.acceptance import is_accepting
+from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.impl.store.requests import TxnResponse
 

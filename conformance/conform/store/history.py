@@ -19,12 +19,12 @@ from kubeproof.conformance.record.etcd.endpoint import Endpoint
 from kubeproof.conformance.record.etcd.load import Load
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.workload import Progress, make_kubernetes_workload
-from kubeproof.conformance.run.acceptance import make_key
-from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Header, RunWriter
+from kubeproof.conformance.run.settings.acceptance import make_key
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories.exchanges import forget_versions
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.recording import Recording

@@ -23,9 +23,9 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
-from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.impl.etcd.requests import StatusRequest
 from kubeproof.impl.store import requests as etcd
 from kubeproof.impl.store.records import KeyValue

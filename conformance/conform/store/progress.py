@@ -19,7 +19,7 @@ from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, U
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, Failed
 from kubeproof.conformance.record.etcd.workload import is_progress_requested
-from kubeproof.conformance.run.findings import AnyFinding, Excuse, Releases
+from kubeproof.conformance.run.results.findings import AnyFinding, Excuse, Releases
 from kubeproof.impl.etcd.requests import StatusRequest
 
 BLOCK_S = 3.0

@@ -21,13 +21,13 @@ from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, UNAUTHEN
 from kubeproof.conformance.record.etcd.endpoint import Endpoint, NotReachable, connect_all, find_aliases
 from kubeproof.conformance.record.etcd.leftovers import describe_leftover
 from kubeproof.conformance.record.etcd.workload import PREFIX
-from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.interruption import Interrupted, defer_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.interruption import Interrupted, defer_signals
+from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.details.store import IgnoredDifference, StoreDetails, StoreNeed
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import shortened
 
 KIND = "conform"
 IGNORED = "ignored"

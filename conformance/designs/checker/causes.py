@@ -7,7 +7,7 @@ from kubeproof.conformance.designs.checker.properties import PropertyMonitor
 from kubeproof.conformance.designs.checker.run import RealVersion
 from kubeproof.conformance.designs.checker.search import Bindings
 from kubeproof.conformance.designs.checker.tally import StaleWrite
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse
 from kubeproof.models.typed_store.decisions import Property
 from kubeproof.models.typed_store.terms import Attribute, walk
 

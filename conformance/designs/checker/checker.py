@@ -38,7 +38,7 @@ from kubeproof.conformance.designs.checker.search import Bindings
 from kubeproof.conformance.designs.checker.steps import Failure, StepMatcher
 from kubeproof.conformance.designs.checker.tally import Remark, StaleWrite, Tally, Violation
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.logic.deadline import check_time

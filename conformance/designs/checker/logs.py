@@ -30,14 +30,14 @@ from kubeproof.conformance.designs.checker.checker import DesignChecker
 from kubeproof.conformance.designs.checker.reconstruction import Reconstruction
 from kubeproof.conformance.designs.checker.tally import StaleWrite, Tally, Violation
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.format import CheckedTrace, Claim, Recording, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace, Claim, Recording, TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.check import CheckDetails, SpecificationCounts
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName

@@ -14,7 +14,7 @@ import msgspec
 from kubeproof.conformance.designs.checker.paths import Path, find_schema, follow_path, parse_path
 from kubeproof.conformance.designs.checker.run import RealVersion, Unknown
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import guess_resource, qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import parse_selector
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, meets

@@ -17,7 +17,7 @@ from kubeproof.conformance.designs.checker.reads import covers
 from kubeproof.conformance.designs.checker.run import Call, RealVersion
 from kubeproof.conformance.designs.checker.search import evaluate
 from kubeproof.conformance.designs.checker.tally import Tally, Violation
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS

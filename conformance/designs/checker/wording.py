@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from kubeproof.conformance.designs.checker.checker import DesignChecker
 from kubeproof.conformance.designs.checker.tally import Tally
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 
 
 def count_steps(checker: DesignChecker, tally: Tally) -> dict[str, int]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.designs.checker.calls import ACCOUNTS
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.cloud import attach_detach
 from kubeproof.impl.controllers import all_controllers

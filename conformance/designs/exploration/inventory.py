@@ -15,7 +15,7 @@ from kubeproof.conformance.designs.exploration.edits import format_path, rename
 from kubeproof.conformance.designs.exploration.samples import ABSENT, ONLY, VALUES, Sample, Samples, identify
 from kubeproof.conformance.designs.exploration.values import FieldValues, Slot, Value, find_comparisons
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.models.typed_store import Kind

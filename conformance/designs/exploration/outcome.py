@@ -16,9 +16,9 @@ from kubeproof.conformance.explore.graph import Way, replay_states
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.plain import make_initial_state
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 from kubeproof.models.typed_store import Kind

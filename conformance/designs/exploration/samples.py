@@ -17,7 +17,7 @@ from kubeproof.conformance.designs.checker.paths import Path, find_schema, follo
 from kubeproof.conformance.designs.exploration.edits import format_path, put
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import resolve_kind
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed

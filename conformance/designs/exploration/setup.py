@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from kubeproof.conformance.designs.exploration import sending
 from kubeproof.conformance.designs.exploration.edits import put
 from kubeproof.conformance.designs.exploration.samples import Sample, identify
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import parse_field_path
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, owners
 from kubeproof.impl.apiserver.messages import Request, Response

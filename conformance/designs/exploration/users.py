@@ -22,7 +22,7 @@ from kubeproof.conformance.designs.exploration.setup import set_up
 from kubeproof.conformance.designs.exploration.user_decisions import Progress, UserDecision
 from kubeproof.conformance.designs.exploration.values import write
 from kubeproof.conformance.proofs.custom_file import DesignFile
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_deleted, node_of, owners
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.models.typed_store import Kind

@@ -24,7 +24,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.run.compiling import Compiler
+from kubeproof.conformance.run.disk.compiling import Compiler
 
 compiler = Compiler(Path(__file__).parent, module=f"{__package__}.kernel", work="the search, which takes about 10 s")
 

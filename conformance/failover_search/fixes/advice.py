@@ -27,11 +27,11 @@ from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.running import Searcher, SearchResult
 from kubeproof.conformance.outages.advice.caveats import name_some
 from kubeproof.conformance.outages.inputs.records import ELECTED
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
-from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard, ExploredViolation, TriedFix
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import CRASH, MACHINE, NODE
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.steps import DELAYS

@@ -25,11 +25,11 @@ from kubeproof.conformance.outages.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.outages.inputs.readers.facts import add_source
 from kubeproof.conformance.outages.inputs.records import ELECTED, ETCD, Process, Source
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.settings.configuration import convert
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.election.takeover import find_overlap
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import PAUSE, RESTORE
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.failover_search.reading import ClusterFiles
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
 

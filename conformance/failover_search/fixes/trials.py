@@ -22,11 +22,11 @@ from kubeproof.conformance.failover_search.fixes.remedy import Remedy
 from kubeproof.conformance.failover_search.planning import Search, plan_searches
 from kubeproof.conformance.failover_search.running import Searcher, SearchResult
 from kubeproof.conformance.failover_search.sightings import Sightings
-from kubeproof.conformance.run.gaps import Gap
-from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.disk.kept import Entry
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder, redirect_evidence
 from kubeproof.conformance.run.limits import FirstTurn, LimitReached
-from kubeproof.conformance.run.outputs import make_scratch_folder, redirect_evidence
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.scenarios.scenario import Scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import CRASH, NONE, PAUSE, read_faults

@@ -18,7 +18,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.failover_search.fixes.remedy import Remedy
 from kubeproof.conformance.failover_search.reading import ClusterFiles
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import DEADLINE
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import DELETE, RETAIN
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template

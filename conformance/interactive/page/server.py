@@ -25,8 +25,8 @@ import msgspec
 from kubeproof.conformance.interactive.page import ASSETS
 from kubeproof.conformance.interactive.page.site import Outcome, Place, Site
 from kubeproof.conformance.interactive.screen import Progress
-from kubeproof.conformance.run.internal_errors import report_internal_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.internal_errors import report_internal_error
+from kubeproof.conformance.run.results.result import InvalidInput
 
 LOOPBACK = "127.0.0.1"
 LOCAL_HOST = re.compile(r"(127\.0\.0\.1|localhost|\[::1\])(:[0-9]+)?", re.IGNORECASE)

@@ -18,11 +18,11 @@ from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.conditions import CONDITION
 from kubeproof.conformance.interactive.screen import DocumentedHazard, PastStep, Progress, Screen
 from kubeproof.conformance.interactive.stepper import Position, Stepper
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.settings.names import explain_unknown_key, explain_unknown_value
+from kubeproof.conformance.run.text.english import format_count, join_with_and
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Given
 

@@ -13,7 +13,7 @@ from kubeproof.conformance.manifests.applications.discovery import name_some
 from kubeproof.conformance.manifests.applications.joints import has_listed_workload, lists_objects, select_workload_kinds
 from kubeproof.conformance.manifests.applications.ledger import record
 from kubeproof.conformance.manifests.reading.reading import Inputs
-from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.demands import make_demand

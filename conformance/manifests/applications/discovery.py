@@ -17,10 +17,10 @@ import msgspec
 from kubeproof.conformance.manifests.applications.ledger import record_values
 from kubeproof.conformance.manifests.reading.reading import NAMED_MAX
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions, may_report_versions
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository

@@ -18,7 +18,7 @@ from kubeproof.conformance.manifests.applications.discovery import name_some
 from kubeproof.conformance.manifests.applications.ledger import record
 from kubeproof.conformance.manifests.reading.reading import decode_rendered
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import get_api_group
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import IS_NAMESPACED, refer_to

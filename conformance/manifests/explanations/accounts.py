@@ -28,11 +28,11 @@ from kubeproof.conformance.manifests.review.risks import (
     report_risks,
 )
 from kubeproof.conformance.manifests.settings import spell_option
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.manifests import Exemption
-from kubeproof.conformance.run.findings import Finding, accept
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.manifests import Exemption
+from kubeproof.conformance.run.results.findings import Finding, accept
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

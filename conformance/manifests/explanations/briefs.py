@@ -24,7 +24,7 @@ from kubeproof.conformance.manifests.outcomes import Counterexample, Step
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.citing import WrittenField, cite
 from kubeproof.conformance.manifests.review.risks import Risk
-from kubeproof.conformance.run.details.manifests import Brief, Suspect
+from kubeproof.conformance.run.results.details.manifests import Brief, Suspect
 
 SENTENCE_LENGTH_MAX = 64
 """A longer message does not fit one line with the verdict and the id."""

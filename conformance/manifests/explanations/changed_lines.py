@@ -25,10 +25,10 @@ from kubeproof.conformance.manifests.explanations.placeholders import refer_to_p
 from kubeproof.conformance.manifests.reading.reading import POLICY_KINDS, Inputs
 from kubeproof.conformance.manifests.review.citing import WrittenField, cite
 from kubeproof.conformance.manifests.review.risks import FACTS
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place, Suspect
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails, ManifestViolation, Place, Suspect
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import BUILT_IN
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files

@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.citing import Keys, WrittenField
 from kubeproof.conformance.manifests.review.resolving import find_naming_paths
 from kubeproof.conformance.manifests.review.wiring import AUTOSCALERS_ACTIVE, PORTS_SERVED
-from kubeproof.conformance.run.details.manifests import Suspect
+from kubeproof.conformance.run.results.details.manifests import Suspect
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref

@@ -10,18 +10,18 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.explanations import SYSTEM
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.manifests import ManifestViolation
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.difference import ReplayMismatch
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.replay.stand_ins import try_stand_ins
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.manifests import ManifestViolation
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader, make_run_format
-from kubeproof.conformance.run.stand_ins import try_stand_ins
 from kubeproof.impl.release import Release
 
 

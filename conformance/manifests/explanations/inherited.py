@@ -28,9 +28,9 @@ from kubeproof.conformance.manifests.planning.starts import derive_problem
 from kubeproof.conformance.manifests.problem import Change, Problem
 from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX, is_no_worse
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 

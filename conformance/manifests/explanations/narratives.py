@@ -15,9 +15,9 @@ from msgspec import UNSET
 
 from kubeproof.conformance.manifests.outcomes import Counterexample, Placement, Step, Write
 from kubeproof.conformance.manifests.reading.accepted import format_entry
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.details.manifests import ClusterStep, ManifestViolation, NodeState, Place, PodState
-from kubeproof.conformance.run.english import format_count, join_with_and, number_sentences
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.manifests import ClusterStep, ManifestViolation, NodeState, Place, PodState
+from kubeproof.conformance.run.text.english import format_count, join_with_and, number_sentences
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import name_controller

@@ -18,8 +18,8 @@ from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.outcomes import Counterexample, Identity, Outcome
 from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.problem import Change, Problem
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.manifests.explanations.paces import Pace
 from kubeproof.conformance.manifests.explanations.remedies import SCALED, Remedy
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 

@@ -20,10 +20,15 @@ import yaml
 from msgspec import structs
 
 from kubeproof.conformance.manifests.explanations.patches import describe_unexplored
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Suggestion, collect_suggestions
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Doubt
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.manifests import (
+    ManifestsDetails,
+    ManifestViolation,
+    Suggestion,
+    collect_suggestions,
+)
+from kubeproof.conformance.run.results.gaps import Doubt
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.expressions import NotEvaluable, fill, is_true, trace
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal

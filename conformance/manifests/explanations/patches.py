@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kubeproof.conformance.run.details.manifests import Suggestion
+from kubeproof.conformance.run.results.details.manifests import Suggestion
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 

@@ -54,9 +54,11 @@ from kubeproof.conformance.manifests.review.citing import cite
 from kubeproof.conformance.manifests.review.fields.rejections import VALIDATED
 from kubeproof.conformance.manifests.review.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect, Risk
 from kubeproof.conformance.manifests.settings import spell_option
-from kubeproof.conformance.run.decision import Account, Decision, decide
-from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
-from kubeproof.conformance.run.details.manifests import (
+from kubeproof.conformance.run.disk.files import write_atomically
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.details.evidence import Evidence, EvidenceDetails
+from kubeproof.conformance.run.results.details.manifests import (
     AcceptedViolation,
     ClusterStep,
     ManifestsDetails,
@@ -66,12 +68,10 @@ from kubeproof.conformance.run.details.manifests import (
     RenderedChart,
     collect_suggestions,
 )
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.files import write_atomically
-from kubeproof.conformance.run.findings import AnyFinding
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.findings import AnyFinding
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.environment import HAS_DEFAULT_CLASS
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

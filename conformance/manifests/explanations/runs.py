@@ -58,11 +58,11 @@ from kubeproof.conformance.manifests.outcomes import Counterexample, Placement, 
 from kubeproof.conformance.manifests.problem import Change, Problem, Scores
 from kubeproof.conformance.manifests.results.set_values import SetValues
 from kubeproof.conformance.manifests.search.counterexamples import Diverged, repeat_effects, walk
-from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.results.details.manifests import Place
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunReader, write_run
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

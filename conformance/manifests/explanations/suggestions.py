@@ -46,12 +46,12 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.accepted import ANNOTATION
 from kubeproof.conformance.manifests.review.citing import WrittenField, cite
 from kubeproof.conformance.manifests.review.traffic import HAZARDS
-from kubeproof.conformance.run.details.manifests import Place, Suggestion
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import Place, Suggestion
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application

@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.explanations.patches import Changes, contai
 from kubeproof.conformance.manifests.explanations.placeholders import Guesses
 from kubeproof.conformance.manifests.explanations.remedies import BUDGET
 from kubeproof.conformance.manifests.explanations.selectors import find_selected
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.values import Key, read_keys
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref

@@ -11,8 +11,15 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.failures import MANIFESTS, SWEEP, explain_unknown_failure, find_failure, find_id, name_failure
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import (
+    MANIFESTS,
+    SWEEP,
+    explain_unknown_failure,
+    find_failure,
+    find_id,
+    name_failure,
+)
 
 EVENTS = {
     "install": "The workloads are created in an empty cluster; the pods of a dump start in their recorded state.",

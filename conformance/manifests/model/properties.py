@@ -46,8 +46,8 @@ from kubeproof.conformance.manifests.model.world.world import Scope, World
 from kubeproof.conformance.manifests.outcomes import PENDING, PORT_RENAMED, Violation
 from kubeproof.conformance.manifests.search.diagnosis import Diagnosis
 from kubeproof.conformance.manifests.search.evaluation import Evaluator
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 from kubeproof.impl.scheduler.framework import PodInfo

@@ -26,10 +26,10 @@ from kubeproof.conformance.manifests.planning.sizes import list_turning_sizes
 from kubeproof.conformance.manifests.planning.starts import Start, find_ranges, has_fixed_size, resize
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.search.ranges import RangeProofs
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.sizes import (
     Sizes,

@@ -35,8 +35,8 @@ from kubeproof.conformance.manifests.results.conclusions import build_outcome, m
 from kubeproof.conformance.manifests.review.traffic import add_forbidden, note_hazards
 from kubeproof.conformance.manifests.review.wiring import add_wiring
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 

@@ -19,8 +19,8 @@ from kubeproof.conformance.manifests.planning.kept import KeptExploration
 from kubeproof.conformance.manifests.planning.rounds import DEFAULT_ROUNDS, Rounds
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.accepted import Acceptance
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.invariants.offences import CODE_PREFIX
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.workers.executor import Executor

@@ -16,10 +16,10 @@ import msgspec
 from kubeproof.conformance.manifests.model.cluster.api import Api
 from kubeproof.conformance.manifests.reading.left_out import list_event_names
 from kubeproof.conformance.manifests.reading.reading import Inputs
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
-from kubeproof.conformance.run.english import format_count, join_with_and
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners
 from kubeproof.conformance.systems.kubernetes.workload_reduction.survey import Survey, survey_hazards

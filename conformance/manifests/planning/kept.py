@@ -1,4 +1,4 @@
-"""Keeps the explorations of `kubeproof manifests` in the cache (run/kept.py).
+"""Keeps the explorations of `kubeproof manifests` in the cache (run/disk/kept.py).
 
 Most changes of a repository only replace the tag of an image. The search asks of a tag whether it is `latest`, and whether it
 equals another. So an exploration without a counterexample also serves for other tags. One with a counterexample does not, since
@@ -13,8 +13,8 @@ from typing import Any
 
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Outcome
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.kept import Entry
+from kubeproof.conformance.run.disk.kept import Entry
+from kubeproof.conformance.run.results.gaps import GapKind
 
 _TAGGED = re.compile(r"([^@\s]+):(?!latest\Z)\w[\w.-]{0,127}(?:@sha256:[0-9a-f]{64})?", re.ASCII)
 _CONTAINERS = ("containers", "initContainers")

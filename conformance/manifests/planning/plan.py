@@ -18,7 +18,7 @@ from kubeproof.conformance.manifests.model.world.world import Cluster
 from kubeproof.conformance.manifests.planning.tasks import Task
 from kubeproof.conformance.manifests.search.census import REPLICAS_MIN
 from kubeproof.conformance.manifests.search.examination import Examination
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 REFUTED = "a long search was skipped, since its invariant is already violated: repair or accept that violation to get this result"

@@ -10,12 +10,12 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.planning.turns import Turns, get_event
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_position
-from kubeproof.conformance.run.properties import list_checked, list_unchecked
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_checked, list_unchecked
+from kubeproof.conformance.run.text.progress import show_position
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.static import explain_idle
 

@@ -13,11 +13,11 @@ from dataclasses import replace
 
 from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.planning.rounds import DEFAULT_ROUNDS, Rounds
-from kubeproof.conformance.run.details.manifests import ManifestsDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 class Turns:

@@ -17,7 +17,7 @@ from kubeproof.conformance.manifests.model.cluster import needs
 from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.review.fields.routes import list_backends
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to

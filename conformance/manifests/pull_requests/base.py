@@ -40,14 +40,14 @@ from kubeproof.conformance.manifests.reading.reading import Inputs, decode_rende
 from kubeproof.conformance.manifests.repairs.edits import Edits
 from kubeproof.conformance.manifests.review.risks import RENDERED
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.manifests import BaseDetails, Fate, ManifestWarning
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.machine import MachineFault
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.manifests import BaseDetails, Fate, ManifestWarning
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.machine import MachineFault
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import ADOPTION_ADVICE
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation

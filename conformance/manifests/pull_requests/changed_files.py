@@ -20,10 +20,10 @@ from kubeproof.conformance.manifests.pull_requests.unreached import explain_unre
 from kubeproof.conformance.manifests.reading.accepted import Acceptance
 from kubeproof.conformance.manifests.reading.left_out import report_file
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.details.manifests import Fate
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.manifests import Fate
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import read_parts

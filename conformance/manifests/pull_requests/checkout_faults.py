@@ -9,7 +9,7 @@ from pathlib import Path
 
 from kubeproof.conformance.manifests.applications.discovery import name_some
 from kubeproof.conformance.manifests.pull_requests.changed_files import WIDEN
-from kubeproof.conformance.run.machine import MachineFault
+from kubeproof.conformance.run.results.machine import MachineFault
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application

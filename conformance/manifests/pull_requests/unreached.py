@@ -18,9 +18,9 @@ from functools import cached_property
 from itertools import accumulate
 from pathlib import Path
 
-from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.helm.template_conditions import Context, Template, Values

@@ -23,8 +23,8 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.manifests.model.events import generalize_event, resolve_aliases
 from kubeproof.conformance.manifests.settings import Accept
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import quote_value

@@ -13,8 +13,8 @@ from functools import cached_property
 from pathlib import Path
 
 from kubeproof.conformance.manifests.model.cluster.label_index import LabelIndex
-from kubeproof.conformance.run.names import join_nearest
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import join_nearest
 from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference, find_made_secrets, find_references
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import ROLLING

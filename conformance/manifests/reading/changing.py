@@ -18,9 +18,9 @@ from contextlib import suppress
 from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.problem import Change, Missing
 from kubeproof.conformance.manifests.reading.app_version import CLASSES, AppVersion, exists_everywhere, name_other_keys, read_keys
-from kubeproof.conformance.run.english import join_with_and
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.merging import merge, read_last_applied, read_written
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference, find_made_secrets

@@ -16,7 +16,7 @@ from kubeproof.conformance.manifests.reading.changing import NOT_PRUNED
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, locate, make_fact
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_applied
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import has_annotation

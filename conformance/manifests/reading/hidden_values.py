@@ -14,7 +14,7 @@ from functools import cached_property
 
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import HIDDEN
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application

@@ -24,10 +24,10 @@ from kubeproof.conformance.manifests.reading.accepted import (
     read_annotations,
 )
 from kubeproof.conformance.manifests.review.citing import WrittenField, cite
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to

@@ -42,13 +42,13 @@ from kubeproof.conformance.manifests.review.review import Review, review
 from kubeproof.conformance.manifests.review.risks import Effect, Risk
 from kubeproof.conformance.manifests.review.slips import find_slips
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying import admission, dumps, environment
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import guess_deployer, is_applied, is_hook

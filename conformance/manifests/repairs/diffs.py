@@ -19,7 +19,7 @@ from string import ascii_lowercase, ascii_uppercase
 
 from kubeproof.conformance.manifests.repairs.edits import apply_edits, group_by_file, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
-from kubeproof.conformance.run.details.evidence import Edit
+from kubeproof.conformance.run.results.details.evidence import Edit
 
 CONTEXTS = (3, 1)
 LENGTHS = ascii_uppercase + ascii_lowercase

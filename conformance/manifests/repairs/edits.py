@@ -11,7 +11,7 @@ from itertools import takewhile
 from operator import eq
 from pathlib import Path
 
-from kubeproof.conformance.run.details.evidence import Edit
+from kubeproof.conformance.run.results.details.evidence import Edit
 
 FILE_BYTES_MAX = 2 << 20
 

@@ -20,14 +20,21 @@ from kubeproof.conformance.manifests.pull_requests.base import Base
 from kubeproof.conformance.manifests.repairs.edits import Edits, derive_edits, overlaps, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
 from kubeproof.conformance.manifests.repairs.workspace import Check, Workspace
-from kubeproof.conformance.run.details.evidence import Edit
-from kubeproof.conformance.run.details.manifests import BaseDetails, Failure, ManifestsDetails, ManifestViolation, Repair, Repairs
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import Edit
+from kubeproof.conformance.run.results.details.manifests import (
+    BaseDetails,
+    Failure,
+    ManifestsDetails,
+    ManifestViolation,
+    Repair,
+    Repairs,
+)
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count
 
 SUGGESTION_CHECKS_MAX = 12
 CHECKS_MAX = 40

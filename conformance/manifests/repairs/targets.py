@@ -24,8 +24,8 @@ from kubeproof.conformance.manifests.explanations.values import NAMES
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.repairs.edits import Edits, read_editable
 from kubeproof.conformance.manifests.repairs.yaml_files import NotEditable, Splice, YamlFile, get_child, get_text
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, Place, Suggestion, collect_suggestions
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails, Place, Suggestion, collect_suggestions
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest

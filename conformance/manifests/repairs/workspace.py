@@ -10,7 +10,7 @@ from pathlib import Path
 from kubeproof.conformance.manifests.pull_requests.base import Base
 from kubeproof.conformance.manifests.repairs.edits import Edits, apply_edits, group_by_file, read_editable, split_lines
 from kubeproof.conformance.manifests.repairs.secrecy import list_confidential_lines
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.repository.checkouts import enter_checkout, find_checkout
 
 Check = Callable[[Base], Iterable[Result]]

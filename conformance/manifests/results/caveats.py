@@ -28,8 +28,8 @@ from kubeproof.conformance.manifests.outcomes import Note, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.results.preferences import state_preference
 from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref

@@ -13,11 +13,11 @@ from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.unmet import report_unmet
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.unmet import report_unmet
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import has_remote_dependencies
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart

@@ -14,9 +14,9 @@ from kubeproof.conformance.manifests.planning.tasks import Task
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.results.caveats import explain_detail, list_met_limits
 from kubeproof.conformance.manifests.search.examination import Examination
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind, Limit
-from kubeproof.conformance.run.machine import MORE_MEMORY
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind, Limit
+from kubeproof.conformance.run.results.machine import MORE_MEMORY
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 NAMES_MAX = 3

@@ -16,12 +16,12 @@ from kubeproof.conformance.manifests.model.events import includes_any, parse_eve
 from kubeproof.conformance.manifests.planning.turns import get_event
 from kubeproof.conformance.manifests.reading.accepted import EXTERNAL, ROLLOUT_OVER_BUDGET, WITHDRAWN
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.properties import list_property_ids
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unmet import report_unmet
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import list_property_ids
+from kubeproof.conformance.run.settings.unmet import report_unmet
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.demands import list_object_demands, make_demand

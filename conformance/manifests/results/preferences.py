@@ -14,7 +14,7 @@ from kubeproof.conformance.manifests.model.detail import tells_nodes_apart
 from kubeproof.conformance.manifests.model.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.settings import IN_CONFIGURATION
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.impl.scheduler.plugins.affinity_terms import affinity_of

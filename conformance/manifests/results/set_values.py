@@ -17,8 +17,8 @@ from typing import Any, cast
 from msgspec import Struct, structs
 
 from kubeproof.conformance.manifests.model.cluster.images import advance_image
-from kubeproof.conformance.run.details.manifests import Suggestion
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.manifests import Suggestion
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import Assignment
 from kubeproof.conformance.systems.kubernetes.objects.confidential import COPY_MIN, Placeholders
 from kubeproof.conformance.systems.kubernetes.objects.references import Json

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.manifests.reading.accepted import FILE, LEFT_OUT, Acceptance, Usage
-from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestWarning
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.manifests import ManifestsDetails, ManifestWarning
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 ADVICE = "remove it, since it would hide the problem if that came back; keep it only if a check with other options needs it"
 

@@ -20,9 +20,9 @@ import yaml
 from msgspec import UNSET
 
 from kubeproof.conformance.manifests.reading.app_version import read_template
-from kubeproof.conformance.run.details.evidence import Place
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import (
     Document,

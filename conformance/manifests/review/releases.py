@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import versions

@@ -30,7 +30,7 @@ from kubeproof.conformance.manifests.review.fields.written_replicas import find_
 from kubeproof.conformance.manifests.review.ordering import Ordering
 from kubeproof.conformance.manifests.review.resolving import resolve
 from kubeproof.conformance.manifests.review.risks import NAMES_RESOLVE, START, Effect, Risk
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

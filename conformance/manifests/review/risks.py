@@ -19,9 +19,9 @@ from kubeproof.conformance.manifests.reading.left_out import NAMED_MAX, list_eve
 from kubeproof.conformance.manifests.review.citing import WrittenField, cite
 from kubeproof.conformance.manifests.review.traffic import HAZARDS
 from kubeproof.conformance.manifests.review.wiring import WIRING
-from kubeproof.conformance.run.details.manifests import Place
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.details.manifests import Place
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key, Location, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

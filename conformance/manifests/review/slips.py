@@ -16,7 +16,7 @@ from kubeproof.conformance.manifests.review.citing import Keys
 from kubeproof.conformance.manifests.review.fields.rows import list_ports
 from kubeproof.conformance.manifests.review.resolving import AUTOSCALER, find_naming_paths
 from kubeproof.conformance.manifests.review.risks import NAMES_RESOLVE, Effect, Risk, locate
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, walk

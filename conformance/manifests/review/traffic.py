@@ -23,7 +23,7 @@ from kubeproof.conformance.manifests.outcomes import (
     Violation,
 )
 from kubeproof.conformance.manifests.settings import spell_option
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template

@@ -17,9 +17,9 @@ from kubeproof.conformance.manifests.model.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.model.events import parse_event
 from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome, Violation
 from kubeproof.conformance.manifests.review.traffic import build_static_counterexample
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.names import join_nearest
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.settings.names import join_nearest
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import read_selector
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref

@@ -13,7 +13,7 @@ from kubeproof.conformance.manifests.model.cluster.workloads import Workload, ge
 from kubeproof.conformance.manifests.model.detail import runs_with_event
 from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.search.generated_names import find_spelt_name
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import list_words, name_operation
 from kubeproof.conformance.systems.kubernetes.invariants.listings import UNSORTED, ignores_unready_pods, lists_pods, reads_order

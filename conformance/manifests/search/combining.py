@@ -24,7 +24,7 @@ from kubeproof.conformance.manifests.planning.effort import Effort, Exhausted
 from kubeproof.conformance.manifests.search.evaluation import EVALUATION_EFFORT, Evaluator
 from kubeproof.conformance.manifests.search.observation import Observation, can_read_merged_views, merge_views
 from kubeproof.conformance.manifests.search.search import Search
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences
 from kubeproof.conformance.systems.kubernetes.invariants.reads import find_reads
 

@@ -26,9 +26,9 @@ from kubeproof.conformance.manifests.review.traffic import HAZARDS, find_counter
 from kubeproof.conformance.manifests.review.wiring import WIRING, build_counterexamples, check_wiring
 from kubeproof.conformance.manifests.search.narration import Narration
 from kubeproof.conformance.manifests.search.search import LIVELOCK, Path, Search
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants.static import evaluate
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 

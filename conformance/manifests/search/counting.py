@@ -22,7 +22,7 @@ from kubeproof.conformance.manifests.search.cases import Case, Cases, only_count
 from kubeproof.conformance.manifests.search.census import Census, take_census
 from kubeproof.conformance.manifests.search.counters import can_bound_counters, reads_only_counters
 from kubeproof.conformance.manifests.search.observation import can_read_merged_views, merge_views
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.growth import survives_more_pods
 from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences

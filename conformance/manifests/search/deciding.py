@@ -27,8 +27,8 @@ from kubeproof.conformance.manifests.search.places import counts_places
 from kubeproof.conformance.manifests.search.pod_counts import holds_for_all_counts
 from kubeproof.conformance.manifests.search.ready_bounds import restrict_to_ready_pods
 from kubeproof.conformance.manifests.simplifications import UNCHANGED_TEMPLATE
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
 SEPARATE_MAX = 8

@@ -40,8 +40,8 @@ from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings
 from kubeproof.conformance.manifests.search.sharing import Sharing, find_outages_with_jobs, find_sharing
 from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.invariants.offences import is_surpassed
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref

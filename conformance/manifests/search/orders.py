@@ -16,8 +16,8 @@ from kubeproof.conformance.manifests.model.world.traits import Reductions
 from kubeproof.conformance.manifests.model.world.world import Scope
 from kubeproof.conformance.manifests.outcomes import Counterexample, Target
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination, merge_examinations, seek
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
 
 

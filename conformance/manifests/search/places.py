@@ -17,7 +17,7 @@ from kubeproof.conformance.manifests.search.census import take_census
 from kubeproof.conformance.manifests.search.placements import PLACEMENTS_MAX, Counts, Installation, Placement, increment
 from kubeproof.conformance.manifests.search.replicas import Names
 from kubeproof.conformance.manifests.search.walkers import Witness
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.growth import survives_more_pods
 from kubeproof.conformance.systems.kubernetes.invariants.offences import find_offences

@@ -19,9 +19,9 @@ from kubeproof.conformance.nodes.long_runs.properties import Failure
 from kubeproof.conformance.nodes.long_runs.run import Case, draw_run
 from kubeproof.conformance.nodes.long_runs.shrinking import cut_case
 from kubeproof.conformance.nodes.protocol import Option
-from kubeproof.conformance.run.collector import throttle_collector
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.workers.processes import map_in_order
 
 RUNS_PER_TASK = 50

@@ -13,8 +13,8 @@ from kubeproof.conformance.nodes.long_runs.reads import Reads
 from kubeproof.conformance.nodes.long_runs.safety import Safety
 from kubeproof.conformance.nodes.long_runs.steps import Packet, Step, read_targets
 from kubeproof.conformance.nodes.node import CAMPAIGN, PROPOSE, Event, Panic, Role
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.raft.model.member import CHANGE, WRITE
 
 CAMPAIGN_WHILE_WRITING = "a sole voter fails an assertion as it campaigns during a write"

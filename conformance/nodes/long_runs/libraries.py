@@ -10,8 +10,8 @@ from kubeproof.conformance.nodes.long_runs.members import LONG_RUN, TICK, Librar
 from kubeproof.conformance.nodes.long_runs.program import start_programs
 from kubeproof.conformance.nodes.long_runs.reference import create_reference
 from kubeproof.conformance.nodes.programs import PROGRAMS
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 
 NEEDS = f"the option `{LONG_RUN}`, the event `{TICK}` and `election_ticks` in its response to `hello`"
 

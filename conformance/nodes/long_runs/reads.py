@@ -12,7 +12,7 @@ from kubeproof.conformance.nodes.long_runs.properties import Failed, Failure, Re
 from kubeproof.conformance.nodes.long_runs.steps import Step, name_members
 from kubeproof.conformance.nodes.node import Role
 from kubeproof.conformance.nodes.protocol import Message
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SOLE_VOTER = "a sole voter serves it before it has committed in its term"
 NON_VOTERS_COUNT = "non-voters make up for the missing voters"

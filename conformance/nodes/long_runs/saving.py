@@ -12,8 +12,8 @@ from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import Case, Run, repeat_run
 from kubeproof.conformance.nodes.long_runs.storm import Move
 from kubeproof.conformance.nodes.options import validate_node_options
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import LONG_RUN_SYSTEM, Event, Header, LineSink, write_run
 
 

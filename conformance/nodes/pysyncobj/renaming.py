@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kubeproof.conformance.nodes.pysyncobj.process import Local
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 FIRST_LETTER = ord("a")
 """The commands of node 1 consist of this letter, those of node 2 of the next one."""

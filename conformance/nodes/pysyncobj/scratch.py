@@ -24,8 +24,8 @@ from kubeproof.conformance.nodes.member import Member, Panicked, advance_member
 from kubeproof.conformance.nodes.narration import format_briefly
 from kubeproof.conformance.nodes.node import Answer, Event, Node, Sent
 from kubeproof.conformance.nodes.pysyncobj.process import Settings
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 PROCESS = "kubeproof.conformance.nodes.pysyncobj.scratch_process"
 TIMEOUT_S = 120.0

@@ -19,7 +19,7 @@ from kubeproof.conformance.nodes.node import RESTART
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.nodes.raftos.process import FakeEnvironment, Process
 from kubeproof.conformance.nodes.raftos.release import RELEASE
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 def retake(members: int, ways: Sequence[Way]) -> None:

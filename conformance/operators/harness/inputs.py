@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from typing import Literal, NamedTuple
 
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.control_plane.names import SCHEDULER

@@ -15,8 +15,8 @@ from typing import Literal, NamedTuple, Protocol
 
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, FaultKind, OperatorTest, Point
 from kubeproof.conformance.operators.harness.surroundings import Stub
-from kubeproof.conformance.run.findings import AnyFinding, Finding
-from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name

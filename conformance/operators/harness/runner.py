@@ -25,7 +25,7 @@ from kubeproof.conformance.operators.harness.sandbox.pod import Runtime
 from kubeproof.conformance.operators.harness.sandbox.process import Guard
 from kubeproof.conformance.operators.harness.timeline.concealing import note_confidential
 from kubeproof.conformance.operators.harness.timing.event_loop import EventLoop
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import write_certificate
 from kubeproof.impl.apiserver.strategy import Object
 

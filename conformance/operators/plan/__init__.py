@@ -22,12 +22,12 @@ from kubeproof.conformance.operators.plan.deploy import DeployReader
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
 from kubeproof.conformance.operators.plan.steps import StepReader, format_step
 from kubeproof.conformance.operators.properties import GROUP_ID, PROPERTIES
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.former_mix import forget_mix
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.releases import check_release, choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.replay.former_mix import forget_mix
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_key, explain_unknown_value
+from kubeproof.conformance.run.settings.releases import check_release, choose_release
 from kubeproof.conformance.serve.manifests import Manifest, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin, read_documents
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_invariants

@@ -10,9 +10,9 @@ from kubeproof.conformance.operators.harness.inputs import OwnContainer
 from kubeproof.conformance.operators.installation import RELEASE_NAME, list_containers, render_installation, replace_container
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value
 from kubeproof.conformance.operators.plan.values import list_unused_values
-from kubeproof.conformance.run.demands import Demand
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities import Capabilities

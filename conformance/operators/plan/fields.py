@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.installation import default_namespace
-from kubeproof.conformance.run.names import explain_unknown_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_key
 from kubeproof.conformance.serve.manifests import Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Origin
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal

@@ -7,7 +7,7 @@ from typing import Any, cast, get_args
 from kubeproof.conformance.operators.harness.inputs import Selection, Step, Verb
 from kubeproof.conformance.operators.installation import default_namespace
 from kubeproof.conformance.operators.plan.fields import Field, FieldReader, describe_value, format_field
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant, read_expression
 from kubeproof.impl.apiserver.strategy import Object
 

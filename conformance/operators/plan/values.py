@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from kubeproof.conformance.run.demands import Demand, DemandKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import read_assignments
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.value_uses import ValueUses

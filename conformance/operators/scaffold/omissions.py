@@ -9,7 +9,7 @@ from pathlib import Path
 from kubeproof.conformance.operators.installation import get_group_kind
 from kubeproof.conformance.operators.scaffold.repository import Repository
 from kubeproof.conformance.operators.scaffold.samples import Sample, Samples
-from kubeproof.conformance.run.english import join_with_and, shortened
+from kubeproof.conformance.run.text.english import join_with_and, shortened
 
 EXPLAINED_MAX = 3
 """So many unusable samples get their reason. The others are only named."""

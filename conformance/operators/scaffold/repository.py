@@ -21,7 +21,7 @@ from kubeproof.conformance.operators.installation import (
     strip_ca_bundles,
 )
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import apply, require_address, sort_for_apply
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster

@@ -26,7 +26,7 @@ from kubeproof.conformance.operators.installation import (
     strip_ca_bundles,
 )
 from kubeproof.conformance.operators.scaffold.repository import Repository
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.manifests import LAST as WEBHOOKS
 from kubeproof.conformance.serve.manifests import Manifest, apply, path_of
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster

@@ -16,7 +16,7 @@ from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.plane import API_WRITES, Plane
 from kubeproof.conformance.outages.inputs.records import BUNDLED, DATASTORE, ELECTED, ENDPOINT, ETCD, KUBELET, Endpoint
 from kubeproof.conformance.outages.inputs.spec import PODS_REPLACED, ClusterSpec
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
 from kubeproof.impl.control_plane.cluster import API_SERVER

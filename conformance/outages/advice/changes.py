@@ -36,8 +36,8 @@ from kubeproof.conformance.outages.inputs.records import (
     point_to,
 )
 from kubeproof.conformance.outages.inputs.spec import LEADER, LIMITS, PODS_REPLACED, ClusterSpec
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.settings.configuration import convert
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_fencing_margin, compute_longest_work
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template

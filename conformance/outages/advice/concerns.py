@@ -11,8 +11,8 @@ from kubeproof.conformance.outages.inputs.flags import EVICTION_TIMEOUT, GATES_F
 from kubeproof.conformance.outages.inputs.readers.kube_vip import NAME as KUBE_VIP
 from kubeproof.conformance.outages.inputs.records import ELECTED, ETCD, Health
 from kubeproof.conformance.outages.inputs.spec import LEADER, ClusterSpec
-from kubeproof.conformance.run.details.failover import Concern
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.results.details.failover import Concern
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER

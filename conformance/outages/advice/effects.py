@@ -20,9 +20,9 @@ from kubeproof.conformance.outages.inputs.periods import find_longest
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import KUBELET, Endpoint
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import STUCK_CLIENTS, Concern
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS, Concern
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 NOT_READY = "such a node becomes NotReady, its pods leave their Services, and it starts no new ones"

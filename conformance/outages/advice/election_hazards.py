@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.run.details.failover import FailoverHazard
+from kubeproof.conformance.run.results.details.failover import FailoverHazard
 
 FAULTS = {
     "leaderless_after_lost_write": "crash,lose_write",

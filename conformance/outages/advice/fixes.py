@@ -30,10 +30,10 @@ from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, KUBELET
 from kubeproof.conformance.outages.inputs.revisions import list_revisions
 from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.outages.inputs.steps import Action
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.details.failover import TWO_LEADERS, ClusterChange
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.details.failover import TWO_LEADERS, ClusterChange
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import compute_longest_work
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

@@ -10,8 +10,8 @@ from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ETCD, KUBELET
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import FailoverHazard
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.results.details.failover import FailoverHazard
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from kubeproof.conformance.systems.kubernetes.workload_reduction.discovery import discover_owners

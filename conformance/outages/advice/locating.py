@@ -12,7 +12,7 @@ from kubeproof.conformance.outages.inputs.lines import Lines
 from kubeproof.conformance.outages.inputs.readers.facts import Tree
 from kubeproof.conformance.outages.inputs.records import COMPONENTS, ENDPOINT, KUBELET, Endpoint, Process
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 ELECTION_FLAGS = ("leader-elect-lease-duration", "leader-elect-renew-deadline", "leader-elect-retry-period")

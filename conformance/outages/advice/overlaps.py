@@ -13,8 +13,8 @@ from kubeproof.conformance.outages.advice.locating import ELECTION_FLAGS
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.records import ELECTED, Process
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import Concern
-from kubeproof.conformance.run.details.timing import UNAVOIDABLE, state_condition
+from kubeproof.conformance.run.results.details.failover import Concern
+from kubeproof.conformance.run.results.details.timing import UNAVOIDABLE, state_condition
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing, analyze_component
 

@@ -14,7 +14,7 @@ from kubeproof.conformance.outages.bounds.outages import OutageBound
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.records import ELECTED, ETCD
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
-from kubeproof.conformance.run.details.failover import STUCK_CLIENTS
+from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS
 
 
 def name_hazard(spec: ClusterSpec, failure: Failure, limit: str, outages: Collection[OutageBound]) -> str:

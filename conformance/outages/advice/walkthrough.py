@@ -17,9 +17,9 @@ from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ETCD
 from kubeproof.conformance.outages.inputs.revisions import list_revisions
 from kubeproof.conformance.outages.inputs.steps import Action
-from kubeproof.conformance.run.details.failover import ProcedureLayout, StepLayout
-from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.failover import ProcedureLayout, StepLayout
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 

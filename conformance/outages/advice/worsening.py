@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.failures import Failure, read_scripted
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER
 

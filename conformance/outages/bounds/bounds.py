@@ -67,7 +67,7 @@ from kubeproof.conformance.outages.inputs.periods import (
 )
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process, point_to
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.election.failover_time import compute_step_down_time
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

@@ -18,7 +18,7 @@ from kubeproof.conformance.outages.bounds.servers import ServerBounds, add_back_
 from kubeproof.conformance.outages.inputs.faults import Fault
 from kubeproof.conformance.outages.inputs.periods import Period, finish_work, intersect
 from kubeproof.conformance.outages.inputs.records import ETCD, Endpoint
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S
 from kubeproof.impl.control_plane.cluster import API_SERVER

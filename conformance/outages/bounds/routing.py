@@ -17,7 +17,7 @@ from kubeproof.conformance.outages.bounds.servers import DEAD_CONNECTION_S, LATE
 from kubeproof.conformance.outages.inputs.faults import Fault
 from kubeproof.conformance.outages.inputs.periods import Period, finish_work, format_seconds, intersect, subtract, unite
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, STORAGE_WAIT_S, Endpoint, Process, Vrrp
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.impl.apiserver.server_endpoints import VALID_S
 from kubeproof.impl.control_plane.api_server import REGISTRATION_S
 from kubeproof.impl.control_plane.cluster import API_SERVER

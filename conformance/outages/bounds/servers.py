@@ -42,7 +42,7 @@ from kubeproof.conformance.outages.inputs.periods import (
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import DATASTORE, ETCD, STORAGE_WAIT_S, Health, Process
 from kubeproof.conformance.outages.inputs.steps import ATTEMPT_S, Action
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.connection import BACKOFF_MAX_S, HANDSHAKE_S
 from kubeproof.impl.control_plane.keepalive import DEAD_CONNECTION_MS

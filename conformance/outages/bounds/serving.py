@@ -24,7 +24,7 @@ from typing import NamedTuple
 from kubeproof.conformance.outages.inputs.faults import Fault, Schedule
 from kubeproof.conformance.outages.inputs.periods import Period, format_share
 from kubeproof.conformance.outages.inputs.records import DATASTORE, ETCD, Process
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 
 RECONNECT_S = 5.0
 """A member dials a peer again when their stream has been silent for so long (rafthttp/peer.go, ConnReadTimeout)."""

@@ -35,8 +35,8 @@ from kubeproof.conformance.outages.inputs.manners import Manner
 from kubeproof.conformance.outages.inputs.periods import format_latency, format_seconds
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, Endpoint, Process
-from kubeproof.conformance.run.details.failover import LatencyEffects
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.results.details.failover import LatencyEffects
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER

@@ -39,8 +39,8 @@ from kubeproof.conformance.outages.inputs.readers.provisioning import SIGNS, lis
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, Source
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 from kubeproof.conformance.outages.inputs.unsupported import PLACEHOLDER
-from kubeproof.conformance.run.english import format_count
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.text.english import format_count
 
 ZONES = "zones"
 OPTION = Source("--release")

@@ -18,7 +18,7 @@ from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.outages.inputs.records import ETCD, Source
 from kubeproof.conformance.outages.inputs.unsupported import PLACEHOLDER
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 SERVER = "control-plane"
 WORKER = "workers"

@@ -14,12 +14,12 @@ from kubeproof.conformance.outages.inputs.description import Distribution
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 from kubeproof.conformance.outages.inputs.unsupported import PLACEHOLDER
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.failover import Concern, FailoverDetails
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.failover import Concern, FailoverDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.text.english import join_with_and
 
 LACKS = {
     "distribution": "the distribution",

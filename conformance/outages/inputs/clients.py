@@ -18,8 +18,8 @@ from kubeproof.conformance.outages.inputs.records import (
     point_to,
 )
 from kubeproof.conformance.outages.inputs.spec import LIMITS
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 CLIENTS = "clients"

@@ -7,9 +7,9 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta, Struct, field
 
 from kubeproof.conformance.outages.inputs.records import EndpointKind
-from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.releases import GivenRelease
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.durations import parse_duration
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]

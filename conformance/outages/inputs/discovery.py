@@ -36,11 +36,11 @@ from kubeproof.conformance.outages.inputs.readers import (
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, name_program
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.outages.inputs.records import ETCD, KUBE_PROXY, SERVING, Source
-from kubeproof.conformance.run.invisible import REPLACE_IT, has_no_break_space
+from kubeproof.conformance.run.disk.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import SeveralFiles, read_text
-from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import SeveralFiles, read_text
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.invisible import REPLACE_IT, has_no_break_space
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import is_custom

@@ -43,9 +43,9 @@ from kubeproof.conformance.outages.inputs.records import (
 )
 from kubeproof.conformance.outages.inputs.rollouts import read_pod
 from kubeproof.conformance.outages.inputs.spec import LIMITS
-from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.endpoint import Endpoint as Balancing

@@ -36,8 +36,8 @@ from kubeproof.conformance.outages.inputs.procedures import Procedure, lay_out, 
 from kubeproof.conformance.outages.inputs.records import ETCD, KUBELET, SERVING, Health, Host
 from kubeproof.conformance.outages.inputs.revisions import add_first
 from kubeproof.conformance.outages.inputs.steps import Action
-from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.failures import OUTAGES, explain_unknown_failure, find_id
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.failures import OUTAGES, explain_unknown_failure, find_id
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 KINDS = (
@@ -46,7 +46,7 @@ KINDS = (
     *("rolling-restart", "rolling-upgrade", "member-replacement", "cold-start"),
     *LASTING,
 )
-"""The ids of the kinds, in the order of the rows. run/failures.py has the names that users write."""
+"""The ids of the kinds, in the order of the rows. run/settings/failures.py has the names that users write."""
 PLANNED = ("rolling-restart", "rolling-upgrade", "member-replacement")
 """An administrator does only one of these at a time."""
 LOSSES = ("machine", "silent-machine", "worker", PROCESS_LOSS)

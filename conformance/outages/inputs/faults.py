@@ -13,8 +13,8 @@ from kubeproof.conformance.outages.inputs.manners import Manner
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD
 from kubeproof.conformance.outages.inputs.steps import Action, Step
-from kubeproof.conformance.run.configuration import Keys, reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.node_losses import has_majority
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

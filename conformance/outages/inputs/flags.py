@@ -29,8 +29,8 @@ from kubeproof.conformance.outages.inputs.records import (
     Timers,
 )
 from kubeproof.conformance.outages.inputs.versions import Version
-from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.durations import parse_duration
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER

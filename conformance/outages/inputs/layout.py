@@ -37,8 +37,8 @@ from kubeproof.conformance.outages.inputs.versions import (
     parse_minor,
     parse_version,
 )
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER

@@ -17,8 +17,8 @@ from msgspec import structs
 from kubeproof.conformance.outages.inputs.readers.facts import Tree, Value, strip_sources
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, Process, Source
-from kubeproof.conformance.run.configuration import Keys
-from kubeproof.conformance.run.details.evidence import Place
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.settings.configuration import Keys
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Origin
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

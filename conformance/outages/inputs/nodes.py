@@ -15,9 +15,9 @@ from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.readers.facts import MACHINE_ZONES, Facts
 from kubeproof.conformance.outages.inputs.readers.registration import TAINT
 from kubeproof.conformance.outages.inputs.records import BUNDLED, ENDPOINT, KUBELET, Host
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import parse_size
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.objects import fields

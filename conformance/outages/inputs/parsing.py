@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from kubeproof.conformance.outages.inputs.readers.texts import Text
-from kubeproof.conformance.run.invisible import find_undecodable
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.invisible import find_undecodable
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Printed, read_documents
 
 

@@ -40,8 +40,8 @@ from kubeproof.conformance.outages.inputs.rollouts import ROLL_OUT, roll_out
 from kubeproof.conformance.outages.inputs.serving import read_impairment
 from kubeproof.conformance.outages.inputs.steps import Action, Step
 from kubeproof.conformance.outages.inputs.versions import VERSIONED, parse_minor
-from kubeproof.conformance.run.configuration import Keys, convert, reject_key
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.settings.configuration import Keys, convert, reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 RUN = "run"

@@ -58,12 +58,12 @@ from kubeproof.conformance.outages.inputs.spec import LIMITS, ClusterSpec, read_
 from kubeproof.conformance.outages.inputs.unsupported import reject_unsupported
 from kubeproof.conformance.outages.inputs.webhooks import assess_webhooks
 from kubeproof.conformance.outages.inputs.workloads import Workloads
-from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import is_misspelling
-from kubeproof.conformance.run.ndjson import is_missing
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release, parse_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import is_missing
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert, reject_key
+from kubeproof.conformance.run.settings.names import is_misspelling
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, GivenRelease, ReleaseChoice, choose_release, parse_release
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location, Origin, Printed
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Loaded, Manifest, read_manifests

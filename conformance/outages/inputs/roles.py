@@ -15,7 +15,7 @@ from kubeproof.conformance.outages.inputs.readers.addresses import LOCALHOST, is
 from kubeproof.conformance.outages.inputs.readers.facts import ENCRYPTED, Facts, Value
 from kubeproof.conformance.outages.inputs.readers.texts import InvalidSetting, Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 CODE = re.compile(r"\.(go|py|rb|[jt]sx?|rs|java|tf|tfvars|hcl|(ba|z)?sh|ps1|nix|html|css|lock|sum)$|(Vagrant|Make|Docker)file$")
 """A program may contain the text of a configuration, and do anything with it."""

@@ -15,7 +15,7 @@ from kubeproof.conformance.outages.inputs.faults import Fault
 from kubeproof.conformance.outages.inputs.manners import Manner
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import Pod
-from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
 
 ROLL_OUT = "roll-out"
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.outages.inputs.readers.addresses import is_ip, parse_
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, ServiceAddress
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, unpack_objects
 
 CLASSES = ("", "kube-vip.io/kube-vip-class")

@@ -15,7 +15,7 @@ from kubeproof.conformance.outages.inputs.faults import VERBS, Fault, read_targe
 from kubeproof.conformance.outages.inputs.manners import Manner
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ETCD
-from kubeproof.conformance.run.configuration import Keys, reject_key
+from kubeproof.conformance.run.settings.configuration import Keys, reject_key
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 

@@ -15,9 +15,9 @@ from kubeproof.conformance.outages.inputs.plane import API_WRITES, SERVICE_WRITE
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, IgnoredScript, Tree
 from kubeproof.conformance.outages.inputs.records import Source
 from kubeproof.conformance.outages.inputs.workloads import Profile, Workloads
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.details.failover import TWO_LEADERS
-from kubeproof.conformance.run.names import explain_unknown_value
+from kubeproof.conformance.run.results.details.failover import TWO_LEADERS
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 

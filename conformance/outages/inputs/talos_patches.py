@@ -21,7 +21,7 @@ from kubeproof.conformance.outages.inputs.readers import talos, talos_replacemen
 from kubeproof.conformance.outages.inputs.readers.facts import Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 def open_listed(facts: Facts, given: Sequence[Text], limits: Limits) -> Iterator[Text]:

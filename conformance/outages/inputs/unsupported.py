@@ -9,7 +9,7 @@ from collections.abc import Mapping
 
 from kubeproof.conformance.outages.inputs.readers.installers import OTHER_STORE
 from kubeproof.conformance.outages.inputs.readers.texts import Field
-from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.settings.configuration import reject_key
 
 ROUTED = "a `balancer` whose `check` is that of the route, and `clients: {NAME: cp-1}` for traffic that stays on its node"
 STORES = dict.fromkeys(("dqlite", "kine", "sqlite", "mysql", "postgres", "postgresql", "nats"), OTHER_STORE)

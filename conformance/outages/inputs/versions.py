@@ -18,8 +18,8 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kubeproof.conformance.outages.inputs.records import KUBELET, SERVING
-from kubeproof.conformance.run.former_mix import forget_mix
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, EXPECTED, ReleaseChoice, choose_release, parse_release
+from kubeproof.conformance.run.replay.former_mix import forget_mix
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, EXPECTED, ReleaseChoice, choose_release, parse_release
 from kubeproof.impl.release import Older
 
 VERSIONED = (*SERVING, KUBELET)

@@ -28,10 +28,10 @@ from kubeproof.conformance.manifests.outcomes import Counterexample, Outcome
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.results.caveats import POD_FIELDS
 from kubeproof.conformance.outages.inputs.spare_nodes import count_blocked_nodes, has_plain_anti_affinity
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.node_losses import is_removed_without_kubelet, is_replaced_on_dead_node

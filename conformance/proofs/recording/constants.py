@@ -10,7 +10,7 @@ import ast
 from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class Statement(NamedTuple):

@@ -16,7 +16,7 @@ from kubeproof.conformance.explore.own_file import File
 from kubeproof.conformance.proofs.recording.calls import is_users
 from kubeproof.conformance.proofs.recording.hooks import WATCH, add_hooks
 from kubeproof.conformance.proofs.recording.watch import Watch
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.typed_store.decisions import Origin
 
 

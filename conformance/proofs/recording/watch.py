@@ -32,7 +32,7 @@ from kubeproof.conformance.proofs.recording.placeholders import (
 )
 from kubeproof.conformance.proofs.recording.relevance import RECORDING, Relevance
 from kubeproof.conformance.proofs.recording.settings import Setting, find_setting, list_consulted_files
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.formulas import Expression, LanguageError
 from kubeproof.models.typed_store.decisions import Origin

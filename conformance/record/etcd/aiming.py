@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from kubeproof.conformance.record.etcd.moments import MOMENTS, Moment, Need
-from kubeproof.conformance.run.details.store import StoreMoment
+from kubeproof.conformance.run.results.details.store import StoreMoment
 
 
 class Consent(NamedTuple):

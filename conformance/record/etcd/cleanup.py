@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.record.etcd.client import Client, Failed
 from kubeproof.conformance.record.etcd.workload import PREFIX
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.impl.store import requests as etcd
 
 PATIENCE_S = 8.0

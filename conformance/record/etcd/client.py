@@ -21,8 +21,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.conformance.systems.store.recorded_responses.convert import convert_any_request, convert_watch_request

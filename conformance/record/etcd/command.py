@@ -25,10 +25,10 @@ from kubeproof.conformance.record.etcd.scenarios import SCENARIOS
 from kubeproof.conformance.record.etcd.server import NOT_INSTALLED, EtcdFailed, find, read_etcd_version
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.interruption import interrupt_on_signals
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text.english import format_count
 
 FAULT_NOUNS = {"crash": "kill", "stop": "shutdown", "pause": "pause", "move_leader": "leadership transfer"}
 """What the summary calls the actions of a Run that disturb a member."""

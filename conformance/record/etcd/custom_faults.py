@@ -26,8 +26,8 @@ from kubeproof.conformance.record.etcd.log import Entry
 from kubeproof.conformance.record.etcd.members import SYMPTOMS, Symptom
 from kubeproof.conformance.record.etcd.moments import Aim
 from kubeproof.conformance.record.etcd.snapshots import Snapshots
-from kubeproof.conformance.run.fault_commands import STALL_S, demand_effect, run_fault_command
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.process.fault_commands import STALL_S, demand_effect, run_fault_command
+from kubeproof.conformance.run.settings.names import join_names
 
 CALM_S = 1.0
 """The clients work for so long before a command, and after it."""

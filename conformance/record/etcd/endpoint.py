@@ -14,7 +14,7 @@ from typing import NamedTuple
 from urllib.parse import urlsplit
 
 from kubeproof.conformance.record.etcd.client import Client, Failed, Tls, User
-from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.disk.files import read_small
 
 BYTES_MAX = 4 << 20
 

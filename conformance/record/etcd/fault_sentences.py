@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.run.details.store import StoreMoment
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.results.details.store import StoreMoment
+from kubeproof.conformance.run.settings.names import join_names
 
 
 def describe_alias(alias: str, first: str) -> str:

@@ -27,7 +27,7 @@ from kubeproof.conformance.record.etcd.members import Members
 from kubeproof.conformance.record.etcd.threads import Task, Tasks
 from kubeproof.conformance.record.etcd.watcher import RETRY_S, Visitor, Watcher, WatcherAhead
 from kubeproof.conformance.record.etcd.workload import ALL_KEYS, Requests, Workload
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 
 CLIENT_TIMEOUT_S = 2.0
 """How long a client waits for a response."""

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from threading import Lock, Thread
 
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 MESSAGE_LENGTH_MAX = 500
 _FILLER = b"\0"

@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.record.etcd.client import JSON, Failed
 from kubeproof.conformance.record.etcd.endpoint import Endpoint
-from kubeproof.conformance.run.fault_commands import STALL_S
+from kubeproof.conformance.run.process.fault_commands import STALL_S
 from kubeproof.conformance.systems.etcd.recording import classify_outcome
 
 UNANSWERED = "requests failed"

@@ -23,7 +23,7 @@ from kubeproof.conformance.record.etcd.server import FILE_TOO_LARGE, Member
 from kubeproof.conformance.record.etcd.traffic import SHORT_TTL_S
 from kubeproof.conformance.record.etcd.watcher import Watcher
 from kubeproof.conformance.record.etcd.workload import WRITES, make_conditional_write
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.impl.etcd.requests import DefragmentRequest
 from kubeproof.impl.store.requests import DeleteRangeRequest
 

@@ -27,8 +27,8 @@ import urllib3
 
 from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
 from kubeproof.conformance.record.etcd.member_log import MemberLog
-from kubeproof.conformance.run.children import Child, Watchdog
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.children import Child, Watchdog
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0

@@ -21,8 +21,8 @@ from kubeproof.conformance.record.etcd.load import CLIENT_TIMEOUT_S, Load, Recov
 from kubeproof.conformance.record.etcd.log import Log
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.record.etcd.workload import PREFIX, make_kubernetes_workload, make_prefix_range
-from kubeproof.conformance.run.details.store import StoreMoment
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.details.store import StoreMoment
 from kubeproof.conformance.run.run import Header, RunWriter
 
 RECOVERY_S = 60.0

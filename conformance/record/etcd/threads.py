@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable
 from threading import Thread
 
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 
 
 class Task:

@@ -21,7 +21,7 @@ from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.progress import Progress, Stage
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S, TRANSIENT
 from kubeproof.conformance.record.kubernetes.sender import Sender
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import collection_of, delete_by_name, get, merge, replace

@@ -24,7 +24,7 @@ from urllib3.contrib.socks import SOCKSProxyManager
 from urllib3.exceptions import HTTPError, InsecureRequestWarning
 
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, Settings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 TIMEOUT = urllib3.Timeout(connect=10, read=75)
 """Servers end a request after a minute, and send a bookmark on a watch each minute."""

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.record.kubernetes.ownership import DERIVED
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -18,9 +18,9 @@ from typing import Annotated, Any, Literal, NamedTuple
 import msgspec
 
 from kubeproof.conformance.record.kubernetes.entries import BYTES_MAX, Cluster, Exec, User, read_pem
-from kubeproof.conformance.run.children import start_command
-from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.progress import hide_progress
+from kubeproof.conformance.run.disk.files import read_small
+from kubeproof.conformance.run.process.children import start_command
+from kubeproof.conformance.run.text.progress import hide_progress
 
 EXEC_EXTENSION = "client.authentication.k8s.io/exec"
 STDIN = 0

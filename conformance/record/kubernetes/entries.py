@@ -15,8 +15,8 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.ndjson import explain_validation_error
+from kubeproof.conformance.run.disk.files import read_small
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import convert_to_json
 
 BYTES_MAX = 4 << 20

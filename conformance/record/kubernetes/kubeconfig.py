@@ -29,8 +29,8 @@ from kubeproof.conformance.record.kubernetes.credentials import Credentials, loa
 from kubeproof.conformance.record.kubernetes.entries import Cluster, Kubeconfig, User
 from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
 from kubeproof.conformance.record.kubernetes.tls import create_context
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml
 
 OPTION = "--kubeconfig"

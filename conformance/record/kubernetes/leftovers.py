@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
-from kubeproof.conformance.run.progress import hide_progress
+from kubeproof.conformance.run.text.progress import hide_progress
 from kubeproof.impl.client.requests import collection_of
 
 RELEASE = '{"metadata":{"finalizers":null}}'

@@ -38,13 +38,13 @@ from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.record.kubernetes.shortening import shorten_script
 from kubeproof.conformance.record.kubernetes.story import RequestScript, read_request_scripts
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
-from kubeproof.conformance.run.features import Consequence
-from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.run.interruption import defer_signals, interrupt_on_signals
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.progress import hide_progress, show_progress
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.interruption import defer_signals, interrupt_on_signals
+from kubeproof.conformance.run.reading.format import CannotBeJudged
+from kubeproof.conformance.run.results.features import Consequence
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.progress import hide_progress, show_progress
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import ApiChecker, ApiHeader, Exchange
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 

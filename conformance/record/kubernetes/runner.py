@@ -22,7 +22,7 @@ from kubeproof.conformance.record.kubernetes.ownership import Ownership
 from kubeproof.conformance.record.kubernetes.retries import RETRY_S, TRANSIENT
 from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.references import (

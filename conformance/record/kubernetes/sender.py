@@ -8,7 +8,7 @@ from queue import Empty, LifoQueue
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_AFTER, RETRY_S, send_with_retries
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.impl.apiserver.messages import Request, Response
 

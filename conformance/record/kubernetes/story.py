@@ -35,8 +35,8 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.ndjson import LineDecoder, explain_validation_error, read_blocks, split_first_line
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, explain_validation_error, read_blocks, split_first_line
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 
 ANSWERS = ("code", "answer", "message", "warnings", "skipped", "failure", "ended", "foreign", "unconfirmed", "script")

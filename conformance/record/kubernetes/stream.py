@@ -21,8 +21,8 @@ from urllib3 import BaseHTTPResponse, Retry
 from urllib3.exceptions import InvalidHeader
 
 from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, stream_lines
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT, OF_LEASES, OF_PODS, reduce_object
 from kubeproof.impl.client.requests import LEASES, PODS

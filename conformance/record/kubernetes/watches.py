@@ -26,10 +26,10 @@ from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kubeconfig
 from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, format_now, require_success
 from kubeproof.conformance.record.output import CannotBeWritten, open_output_option
-from kubeproof.conformance.run.interruption import interrupt_on_signals
-from kubeproof.conformance.run.output_kinds import WATCHES
-from kubeproof.conformance.run.replacing import Output, require_replaceable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.output_kinds import WATCHES
+from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 
 PATHS = {

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import grpc
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.etcd.service import Service
 from kubeproof.conformance.serve.etcd.tls import Tls
 from kubeproof.impl.store.sizes import MAX_REQUEST_BYTES

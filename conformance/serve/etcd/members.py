@@ -11,7 +11,7 @@ import asyncio
 from collections.abc import Callable, Iterator
 from functools import partial
 
-from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.serve.etcd.member import CLUSTER
 from kubeproof.conformance.serve.pace import note_fault
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, FAULT_EVERY_S

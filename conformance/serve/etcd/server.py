@@ -13,7 +13,7 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.serve.concealing.lines import ConcealedHistory
 from kubeproof.conformance.serve.etcd.listening import listen, start
 from kubeproof.conformance.serve.etcd.member import RunningMember

@@ -10,8 +10,8 @@ import ssl
 from ipaddress import ip_address
 from typing import NamedTuple
 
-from kubeproof.conformance.run.files import read_small
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.files import read_small
+from kubeproof.conformance.run.results.result import InvalidInput
 
 PEM_MAX = 1 << 20
 

@@ -22,7 +22,7 @@ import re
 from typing import cast
 
 from kubeproof.conformance.explore.system import Model, System
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.coordinated_election.narration import describe, narrate
 from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS, LEADER_RETURNS, ONE_LEADER, Properties
 from kubeproof.conformance.systems.coordinated_election.steps import ALL_FAULTS, BUDGET, FAULTS, Election

@@ -10,7 +10,7 @@ from __future__ import annotations
 from fractions import Fraction
 from math import floor
 
-from kubeproof.conformance.run.details.timing import CLOCK_BEHIND
+from kubeproof.conformance.run.results.details.timing import CLOCK_BEHIND
 from kubeproof.conformance.systems.election.failover_time import (
     DEAD_CONNECTION_S,
     ZERO,

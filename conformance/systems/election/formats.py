@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace
 from kubeproof.conformance.run.run import make_run_format
 from kubeproof.conformance.systems.election.trace import SYSTEM
 

@@ -24,8 +24,8 @@ from kubeproof.conformance.explore.system import (
     Step,
     System,
 )
-from kubeproof.conformance.run.durations import parse_duration
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.durations import parse_duration
 from kubeproof.conformance.systems.election.failover_time import Timing
 
 SYSTEM = "operator-lease"

@@ -11,14 +11,14 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.event_lines import extract_whole_events, find_wrapped_event
-from kubeproof.conformance.run.folders import find_paths
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.reading.event_lines import extract_whole_events, find_wrapped_event
+from kubeproof.conformance.run.reading.folders import find_paths
+from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, WholeFormat
+from kubeproof.conformance.run.reading.signatures import Signature
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import make_run_format
-from kubeproof.conformance.run.signatures import Signature
 
 
 def _is_report(folder: Path, _: Limits) -> bool:

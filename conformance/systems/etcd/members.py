@@ -16,16 +16,16 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.event_lines import skip_line
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.event_lines import skip_line
+from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.reading.signatures import Signature
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 
 SAME_REVISION = "same_revision"
 SAME_HASH = "same_hash"

@@ -15,13 +15,13 @@ from kubeproof.conformance.histories.initial import start_at
 from kubeproof.conformance.histories.judged import HistoryFile, check_history_file
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CheckedTrace, HistoryOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import get_skipped_lines
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.reading.format import CheckedTrace, HistoryOptions
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.reading.skipped_lines import get_skipped_lines
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.jepsen.entries import (
     Entry,
     choose_model,

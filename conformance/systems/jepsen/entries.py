@@ -18,11 +18,11 @@ from kubeproof.conformance.histories.history import NEVER, UNKNOWN, History, Ope
 from kubeproof.conformance.histories.known import MODELS, infer_model
 from kubeproof.conformance.histories.model import Model, format_edn
 from kubeproof.conformance.histories.transactions import STEPS
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.log_lines import strip_colours
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import UnreadLine, get_skipped_lines
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.reading.log_lines import strip_colours
+from kubeproof.conformance.run.reading.skipped_lines import UnreadLine, get_skipped_lines
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, read
 from kubeproof.conformance.systems.jepsen.unread import EntryKeys
 from kubeproof.conformance.systems.jepsen.values import make_exact

@@ -14,11 +14,11 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.run.event_lines import extract_whole_events
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, HistoryOptions, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import decode_object, list_unwrappings
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.event_lines import extract_whole_events
+from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, HistoryOptions, WholeFormat
+from kubeproof.conformance.run.reading.log_lines import decode_object, list_unwrappings
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.systems.jepsen.store import find_histories
 
 if TYPE_CHECKING:

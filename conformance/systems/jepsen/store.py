@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubeproof.conformance.run.folders import find_paths
-from kubeproof.conformance.run.ndjson import is_regular_file
+from kubeproof.conformance.run.reading.folders import find_paths
+from kubeproof.conformance.run.reading.ndjson import is_regular_file
 
 NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
 

@@ -1,4 +1,4 @@
-"""Notes the unread keys of a history's entries (run/unread.py).
+"""Notes the unread keys of a history's entries (run/reading/unread.py).
 
 Most histories omit `key`, and loggers add texts and numbers of their own. So a key with another name may stand for it only if it
 behaves like one: a completion repeats it, and it differs between the operations of one process.
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
 from kubeproof.conformance.systems.jepsen.edn import Map
 
 _FIELDS = {"process": int, "type": str, "f": str, "value": Any, "key": None}

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from kubeproof.conformance.histories.model import format_edn
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.jepsen.edn import Keyword, Map, NotEdn, Set, Symbol, read
 
 

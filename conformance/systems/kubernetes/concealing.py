@@ -13,8 +13,8 @@ from typing import Any
 
 from msgspec import structs
 
-from kubeproof.conformance.run.credentials import conceal_output
 from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
 

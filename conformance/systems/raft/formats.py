@@ -15,13 +15,13 @@ from functools import partial
 from itertools import combinations
 from typing import Literal
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Citation
-from kubeproof.conformance.run.format import CheckedTrace, Checker, Format, Link, OpenedTrace, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, Checker, Format, Link, OpenedTrace, Reader, Recording
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Citation
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import RunReader, make_run_format
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
 from kubeproof.conformance.systems.raft.signatures import (
     ETCD_RAFT_SIGNATURE,
     FACT_SIGNATURE,

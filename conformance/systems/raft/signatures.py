@@ -6,8 +6,8 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.log_lines import parse_leading_object
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.log_lines import parse_leading_object
+from kubeproof.conformance.run.reading.signatures import Signature
 
 FACT_SIGNATURE = Signature(
     ("fact", "node"), ("kubeproof", "version"), others=("term", "vote", "role", "index", "entries", "voters", "write")

@@ -10,9 +10,9 @@ from collections.abc import Iterator
 
 import msgspec
 
-from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.format import Checker, Format, Reader
+from kubeproof.conformance.run.reading.signatures import Signature
 
 
 def _open_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> tuple[Reader, Checker]:

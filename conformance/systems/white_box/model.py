@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Action, EndStep, Event, Message, Model, Narrated, Property, Step
-from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.systems.white_box.election import candidates, electors
 from kubeproof.conformance.systems.white_box.etcd import cluster, extremes, server, store, transactions
 from kubeproof.conformance.systems.white_box.monitor import Monitor, Rule, Violated

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any
 
-from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.validation.evaluation.compiler import Compiler
 from kubeproof.conformance.validation.evaluation.normal_form import make_variables, normalize, restrict_to_change
 from kubeproof.conformance.validation.evaluation.tables import Place, Table, Write

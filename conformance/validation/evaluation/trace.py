@@ -10,9 +10,9 @@ from fractions import Fraction
 from itertools import chain, filterfalse
 from typing import Any, NamedTuple, TypeGuard
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.compiler import simplify_number
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities, require_majorities
 from kubeproof.conformance.validation.evaluation.tables import OPEN, Cell, Place, Rows, Universes

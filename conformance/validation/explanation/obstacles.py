@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.proofs.notation import avoid_capture, format_formula
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.initial import Start
 from kubeproof.conformance.validation.evaluation.majorities import AllMajorities
 from kubeproof.conformance.validation.evaluation.matching import Matcher

@@ -9,13 +9,13 @@ from functools import partial
 from itertools import islice
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
-from kubeproof.conformance.run.details.proof import SpecificationState
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import TraceFinding
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard
+from kubeproof.conformance.run.results.details.proof import SpecificationState
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.initial import Start, list_starts
 from kubeproof.conformance.validation.evaluation.matching import Matcher, Move, Run
 from kubeproof.conformance.validation.evaluation.tables import Cell, Place, Undecided

@@ -30,11 +30,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.reading.duplicate_keys import may_have_lost_keys, require_single_keys
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.evaluation.trace import is_constant
 from kubeproof.conformance.validation.events import Event, Header, Named, Step
 from kubeproof.models.logic.definitions import Majority

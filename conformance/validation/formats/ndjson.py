@@ -10,11 +10,11 @@ from typing import Annotated, Any
 from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.json import encode
 
-from kubeproof.conformance.run.duplicate_keys import may_have_lost_keys, require_single_keys
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import explain_unknown_key
-from kubeproof.conformance.run.ndjson import LineDecoder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.duplicate_keys import may_have_lost_keys, require_single_keys
+from kubeproof.conformance.run.reading.ndjson import LineDecoder
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_key
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.validation.events import NOTHING, Event, Header
 
 EVENT_FIELDS = ("action", "args", "state", "changed", "unchanged", "step")

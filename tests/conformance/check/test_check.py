@@ -14,8 +14,8 @@ from msgspec import json as msgspec_json
 import kubeproof
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.trace import PROPERTIES, RaftChecker, raft_events
 from tests.conformance.systems.raft.trace.samples import (
     BAD,

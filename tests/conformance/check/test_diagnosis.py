@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.check.quotes import QUOTE_MAX, quote_line
 from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import BLOCK_BYTES
+from kubeproof.conformance.run.reading.ndjson import BLOCK_BYTES
 from kubeproof.conformance.systems.kubernetes.logs.readers.slips import SCREENED_BYTES
 from tests.conformance.check.screens import diagnose, format_result
 

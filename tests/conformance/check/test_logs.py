@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.raft.trace.samples import BAD, check_bytes, run_lines, trace_lines
 
 pytestmark = pytest.mark.fast

@@ -13,7 +13,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.raft.interaction import run_file

@@ -11,8 +11,8 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import require_properties
-from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.run.reading.unread import UnreadKeys
+from kubeproof.conformance.run.settings.properties import require_properties
 from kubeproof.conformance.systems.etcd.histories.long import check_long_report
 from tests.commands import run
 from tests.conformance.check.small_traces import FACTS, TRACES, check_text, join_lines

@@ -12,8 +12,8 @@ import pytest
 from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import BLOCK_BYTES
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.ndjson import BLOCK_BYTES
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.commands import run
 from tests.conformance.check.small_traces import FACTS, RAFT_RUN, TRACES, check_text, join_lines
 from tests.sampling import sample

@@ -18,7 +18,7 @@ from tests.conformance.manifests.applications import MOUNTS_CLAIM, SETTINGS, USE
 from tests.conformance.manifests.reading.test_changing import plain, service, web
 from tests.conformance.manifests.review.test_fields import GATED, change, grant, ingress, mount, route
 from tests.conformance.manifests.review.test_gateways import attach
-from tests.conformance.run.test_details import validate
+from tests.conformance.run.results.test_details import validate
 from tests.conformance.systems.kubernetes.inputs.applying.test_deployers import make_job
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     make_application,

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.end_marks import add_end_mark, remove_end_mark
 from kubeproof.conformance.systems.kubernetes.inputs.programs.running import run_offline
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import FailedBuild, render_kustomization

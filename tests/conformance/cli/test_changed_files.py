@@ -15,7 +15,7 @@ import yaml
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.run import kept
+from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.kept_renderings import render_once

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, git  # noqa: F401 (`folder` is a fixture)
 from tests.conformance.cli.test_repositories import CHART, OVERLAYS, SINGLE, needs_helm, needs_kustomize, write

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, conceal_rejection
 
 LABELS = {"app": "web", "env": "prod", "command": "serve"}

@@ -25,10 +25,10 @@ from kubeproof.conformance.cli.repository import locate_finding
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.lines import make_printable
-from kubeproof.conformance.run.extras import EXTRAS
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict, exit_code
+from kubeproof.conformance.run.process.extras import EXTRAS
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict, exit_code
 from tests import commands
 from tests.internal_errors import PLANTED
 

@@ -17,7 +17,7 @@ import psutil
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_chunks
+from kubeproof.conformance.run.reading.ndjson import read_chunks
 from tests.commands import run
 
 MIB = 1 << 20

@@ -8,9 +8,9 @@ from kubeproof.conformance.commands.explore.failover_bounds import FAULT_NOUNS, 
 from kubeproof.conformance.commands.explore.failover_claims import CAUSES, GUARANTEES, HARMS, state_guarantees
 from kubeproof.conformance.failover_search.result import ALL_HAZARDS
 from kubeproof.conformance.report.steps import merge_repeated_steps
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard
-from kubeproof.conformance.run.failures import name_faults
-from kubeproof.conformance.run.story import Remark, join_remarks, number_steps
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.text.story import Remark, join_remarks, number_steps
 from kubeproof.conformance.systems.coordinated_election.properties import LEADER_RETURNS, ONE_LEADER
 from kubeproof.conformance.systems.election.takeover import TAKEN_OVER
 from kubeproof.conformance.systems.kubernetes.failover_model.checks import properties

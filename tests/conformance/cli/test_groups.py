@@ -14,11 +14,11 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.verify.checks import explore_smallest
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.report.opening import list_amounts
-from kubeproof.conformance.run.decision import Account, decide, report_gap
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide, report_gap
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests import commands
 from tests.timing import expire_after
 

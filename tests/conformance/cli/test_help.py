@@ -21,8 +21,8 @@ from kubeproof.conformance.cli.completion import register_shells
 from kubeproof.conformance.cli.help import find_entries
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.record.etcd.faults import FAULTS as RECORDED_FAULTS
-from kubeproof.conformance.run.failures import SEARCH, name_failure
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.failures import SEARCH, name_failure
 from kubeproof.conformance.scenarios.coverage import list_property_ids
 from kubeproof.conformance.systems.kubernetes.failover_model import model as failover
 from kubeproof.models import catalogue

@@ -11,9 +11,9 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.commands.job import Job
-from kubeproof.conformance.run.internal_errors import DEBUG, ROOT, report_internal_error
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import exit_code
+from kubeproof.conformance.run.process.internal_errors import DEBUG, ROOT, report_internal_error
+from kubeproof.conformance.run.results.verdict import exit_code
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.node import Kubelet

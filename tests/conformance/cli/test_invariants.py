@@ -11,7 +11,7 @@ import kubeproof
 from kubeproof.conformance.manifests.model.world.traits import ALL
 from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from tests.blocks import ROOT, read_block

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.unfinished import FILES_MAX, Unfinished, UnfinishedResults, hash_input
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.disk.unfinished import FILES_MAX, Unfinished, UnfinishedResults, hash_input
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 ROOT = Path(__file__).parents[3]
 MARK_S = 4321.0

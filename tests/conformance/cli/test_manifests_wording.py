@@ -19,11 +19,11 @@ from kubeproof.conformance.manifests.outcomes import Placement, Step, Write
 from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.settings import Settings, spell_option
 from kubeproof.conformance.report.together import diagnose_all, format_plain_text
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.manifests import AcceptedViolation, BaseDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.manifests import AcceptedViolation, BaseDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.programs.running import run_program
 from kubeproof.conformance.systems.kubernetes.inputs.repository.application_names import name_application
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

@@ -4,8 +4,8 @@ import pytest
 
 from kubeproof.conformance.cli.repository import locate_finding, relate_to_root
 from kubeproof.conformance.commands.table import present
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 @pytest.fixture(autouse=True)

@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.explore.options import ExploreOptions
 from kubeproof.conformance.commands.replay.options import ReplayOptions
 from kubeproof.conformance.commands.verify.entries import list_entries
 from kubeproof.conformance.commands.verify.project import Node, Project
-from kubeproof.conformance.run.outputs import SCRATCH_PREFIX
+from kubeproof.conformance.run.disk.outputs import SCRATCH_PREFIX
 from tests import commands
 
 ROOT = Path(__file__).parents[3]

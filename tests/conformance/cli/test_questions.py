@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.cli import pages, questions
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.cli.test_promises import run
 
 QUESTIONS = [line.split("\t") for line in Path(__file__).with_name("manual_questions.tsv").read_text().splitlines()[1:]]

@@ -14,8 +14,8 @@ from kubeproof.conformance.failover_search.reading import read_cluster
 from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import find_lifetime
 from kubeproof.impl.release import GATED_FIELDS, SUPPORTED, Release

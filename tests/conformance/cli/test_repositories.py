@@ -14,7 +14,7 @@ import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart, render_chart, render_kustomization
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import find_applications

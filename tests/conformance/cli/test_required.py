@@ -14,10 +14,10 @@ from xml.etree import ElementTree
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.properties import format_property_counts, require_properties
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import format_property_counts, require_properties
 from tests import commands
 
 ROOT = Path(__file__).parents[3]

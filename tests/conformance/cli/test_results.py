@@ -13,9 +13,9 @@ import yaml
 from kubeproof.conformance.commands.prove.text import state_theorem
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.proof import ProofDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.proof import ProofDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.models.end_to_end import EXCEPTIONS
 from tests import commands
 

@@ -10,7 +10,7 @@ from kubeproof.conformance.cli import manual, pages
 from kubeproof.conformance.cli.help import RARE_SECTIONS
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.cli.search import MAIN_GUIDES, search
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 GUIDE = """# Guide
 

@@ -4,10 +4,10 @@ import pytest
 
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.shared_demands import share_demands
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 
 DEMAND = Demand(DemandKind.VALUE, "--node")
 IDLE = Account(["safe"])

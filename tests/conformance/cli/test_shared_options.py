@@ -12,7 +12,7 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.operator.cli import add_campaign_options
 from kubeproof.conformance.commands.operator.job import configure_campaign
 from kubeproof.conformance.commands.operator.options import CampaignOptions
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
 from tools.manual.commands import list_commands
 

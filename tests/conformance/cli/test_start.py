@@ -62,7 +62,7 @@ def test_a_command_loads_only_its_own_modules(example, tmp_path):
 def test_garbage_is_collected_after_the_start():
     program = """
 import gc
-from kubeproof.conformance.run.collector import STARTING, THROTTLED, postpone_collector, throttle_collector
+from kubeproof.conformance.run.process.collector import STARTING, THROTTLED, postpone_collector, throttle_collector
 postpone_collector()
 with throttle_collector():
     assert gc.get_threshold()[0] == STARTING[0]

@@ -6,7 +6,7 @@ import termios
 import pytest
 
 from kubeproof.conformance.report.tables import format_table
-from kubeproof.conformance.run.terminal import rewrite_line
+from kubeproof.conformance.run.text.terminal import rewrite_line
 
 pytestmark = pytest.mark.fast
 

@@ -4,11 +4,11 @@ import pytest
 
 from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.commands.verify.turns import Turns
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.result import Result
 
 ACCOUNTS = {
     "holds": Account(checked=["safe"]),

@@ -14,8 +14,8 @@ from kubeproof.conformance.cli.words import find_words, list_words
 from kubeproof.conformance.report import screen
 from kubeproof.conformance.report.diagnosis import Fix
 from kubeproof.conformance.report.headings import COLOURED, Heading
-from kubeproof.conformance.run.failures import FAILURES
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import FAILURES
 
 ROOT = Path(__file__).parents[3]
 

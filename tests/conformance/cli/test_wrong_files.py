@@ -12,7 +12,7 @@ from kubeproof.conformance.cli import wrong_files
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 ROOT = Path(__file__).parents[3]
 EXAMPLES = ROOT / "conformance/cli/examples"

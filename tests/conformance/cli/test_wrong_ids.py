@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.wrong_ids import COMMAND_LINES, SECTIONS
 from kubeproof.conformance.manifests.model.events import EVENTS
-from kubeproof.conformance.run.failures import PLANNED_EVENTS, find_failure
+from kubeproof.conformance.run.settings.failures import PLANNED_EVENTS, find_failure
 from tests.commands import ROOT, run
 
 PLANE = "zones: {a: {control-plane: 3, workers: 2}}\nfailures: [machine_loss]\nrequire: {api-writes: 5m}\n"

@@ -6,13 +6,13 @@ from kubeproof.conformance.commands.compare.presenter import describe_event
 from kubeproof.conformance.commands.conform.elector.presenter import SENTENCES
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.decision import report_gap
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails
-from kubeproof.conformance.run.details.replay import ReplayDetails
-from kubeproof.conformance.run.details.store import StoreDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import report_gap
+from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails
+from kubeproof.conformance.run.results.details.replay import ReplayDetails
+from kubeproof.conformance.run.results.details.store import StoreDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES, ONE_WORKER
 
 API_SERVER = ApiServerDetails(None, None, 1, 0, 0, 0, 0, ["pods"], [], [], [], [], [], [], [])

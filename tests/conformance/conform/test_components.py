@@ -14,10 +14,10 @@ from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Ope
 from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT, ExpectedViolation
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow
-from kubeproof.conformance.run.gaps import Doubt, Gap, GapKind
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.campaign import ComponentDetails, FaultRow
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 MANAGER = COMPONENTS["controller-manager"]
 

@@ -8,9 +8,9 @@ from kubeproof.conformance.conform.flags import OF_CONTROLLER, explain_by_flags,
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.impl.control_plane.names import ALL_ACCOUNTS, SCHEDULER
 
 MANAGER = COMPONENTS["controller-manager"]

@@ -11,9 +11,9 @@ from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 from tests.sampling import sample
 

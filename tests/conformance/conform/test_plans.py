@@ -17,10 +17,10 @@ from kubeproof.conformance.operators.campaign import choose_lasting_lags
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.campaign import ComponentDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.refinement.real_writes.deciding import ORACLES
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.workers.processes import Processes

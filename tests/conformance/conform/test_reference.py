@@ -11,8 +11,8 @@ from kubeproof.conformance.operators.harness.control_plane.replacement import Re
 from kubeproof.conformance.operators.harness.control_plane.server import Server
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, Fault, Operator, Point
 from kubeproof.conformance.operators.harness.record import Entry
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.write_validation.budget import Budget
 from kubeproof.conformance.systems.kubernetes.write_validation.journal import POSTPONED, list_calls
 from kubeproof.impl.client.candidate import Candidate

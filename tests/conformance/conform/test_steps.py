@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.conformance.operators.plan import format_step, read_plan
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.conform.reference_runs import patch, run, workload
 from tests.conformance.operators.violated_rules import find_violated_rules
 

@@ -24,8 +24,8 @@ from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSI
 from kubeproof.conformance.record.etcd.endpoint import Security
 from kubeproof.conformance.record.etcd.workload import KubernetesTraffic
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES
 from kubeproof.impl.etcd.requests import StatusRequest

@@ -27,11 +27,11 @@ from kubeproof.conformance.record.etcd import custom_faults, endpoint, load, mem
 from kubeproof.conformance.record.etcd.client import UNAVAILABLE, Client, Failed, HashRequest
 from kubeproof.conformance.record.etcd.custom_faults import Fault
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.acceptance import accept_keys
-from kubeproof.conformance.run.fault_commands import run_fault_command
-from kubeproof.conformance.run.interruption import Interrupted, interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.fault_commands import run_fault_command
+from kubeproof.conformance.run.process.interruption import Interrupted, interrupt_on_signals
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.etcd.histories import run
 from kubeproof.impl.etcd.requests import DefragmentRequest, StatusRequest
 from kubeproof.impl.store import requests as etcd

@@ -8,7 +8,7 @@ from kubeproof.conformance.commands.conform.store.job import make_jobs
 from kubeproof.conformance.commands.conform.store.options import StoreOptions
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ from kubeproof.conformance.operators.harness.inputs import Fault, Operator, Step
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.impl.client.requests import JOBS, create, merge
 from tests.conformance.conform.reference_runs import patch, run, workload
 from tests.conformance.conform.releases import find_manager

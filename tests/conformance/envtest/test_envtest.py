@@ -17,7 +17,7 @@ from kubeproof.conformance.envtest.assets import write_assets
 from kubeproof.conformance.envtest.components import NAMES, find_omitted
 from kubeproof.conformance.envtest.flags import read_flags
 from kubeproof.conformance.record.etcd.server import find_free_ports
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate
 from tests.timing import TIMEOUT_S, wait_until
 

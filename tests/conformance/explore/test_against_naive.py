@@ -17,8 +17,8 @@ from kubeproof.conformance.explore.counterexample import decoded, shortest
 from kubeproof.conformance.explore.explorer import DEADLOCK, Broken, Exploration
 from kubeproof.conformance.explore.plain import generate_all_successors, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import DUPLICATE, Message, Model, Network, Property, Symmetry
-from kubeproof.conformance.run.collector import pause_collector
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import pause_collector
 from tests.conformance.explore.random_systems import (
     STATES,
     Friends,

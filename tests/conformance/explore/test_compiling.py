@@ -16,8 +16,8 @@ import pytest
 
 from kubeproof.conformance.explore import seen
 from kubeproof.conformance.explore.compiled.compiling import compiler as search_compiler
-from kubeproof.conformance.run import compiling as run_compiling
-from kubeproof.conformance.run.compiling import FOLDERS_MAX, Compiler
+from kubeproof.conformance.run.disk import compiling as run_compiling
+from kubeproof.conformance.run.disk.compiling import FOLDERS_MAX, Compiler
 
 ROOT = Path(__file__).parents[3]
 COMMAND = "from kubeproof.conformance.cli import main; main()"
@@ -77,7 +77,7 @@ def test_compiled_sources_depend_on_no_others() -> None:
     for path in search_compiler.sources.glob("*.py"):
         imported = [each.module or "" for each in ast.walk(ast.parse(path.read_text())) if isinstance(each, ast.ImportFrom)]
         own = [name for name in imported if name.startswith("kubeproof") and "explore.compiled" not in name]
-        assert own == (["kubeproof.conformance.run.compiling"] if path.name == "compiling.py" else [])
+        assert own == (["kubeproof.conformance.run.disk.compiling"] if path.name == "compiling.py" else [])
 
 
 def test_where_nothing_can_be_written_functions_are_compiled_all_the_same(

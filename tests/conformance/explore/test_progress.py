@@ -8,7 +8,7 @@ from kubeproof.conformance.explore import progress
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.explore.progress import format_progress, progress_line
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import open_progress
+from kubeproof.conformance.run.text.progress import open_progress
 from kubeproof.conformance.systems.examples import two_phase_commit
 
 pytestmark = pytest.mark.fast

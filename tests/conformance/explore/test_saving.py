@@ -18,8 +18,8 @@ from kubeproof.conformance.explore.asking import Query, QueryResult, StepPool
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import explore as scenarios
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.examples.two_phase_commit import ABORT, PREPARE, TwoPhaseCommit

@@ -11,7 +11,7 @@ from kubeproof.conformance.explore.plain import find_violated_invariant, generat
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.explore.walks import Walker
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.scenarios.walk import walk
 

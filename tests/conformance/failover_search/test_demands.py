@@ -6,7 +6,7 @@ from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_in
 from kubeproof.conformance.failover_search.hazards import OF_ANY_CLUSTER, list_hazards
 from kubeproof.conformance.failover_search.result import Expectations, read_plan
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import list_stated, load
 from tests.conformance.failover_search.files import describe_plane, keep_apart, make_budget, make_workload, write_objects

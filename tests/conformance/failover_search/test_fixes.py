@@ -9,7 +9,7 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.failover_search.fixes import advice, trials, workloads
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.workload_reduction.deadlines import choose_deadline, measure_slack
 from kubeproof.conformance.systems.kubernetes.workload_reduction.quotas import Headroom, measure_headroom
 from tests.conformance.failover_search.files import ZONE, keep_apart, make_workload, write_objects

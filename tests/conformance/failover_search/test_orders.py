@@ -5,7 +5,7 @@ from math import inf
 import pytest
 
 from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
-from kubeproof.conformance.run import kept
+from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import orders
 from kubeproof.conformance.scenarios.explore import How

@@ -6,7 +6,7 @@ from kubeproof.conformance.commands.configuration import HERE
 from kubeproof.conformance.commands.expectations import read_expectations
 from kubeproof.conformance.failover_search.result import Expectations, read_plan
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import list_stated, load
 from kubeproof.conformance.systems.kubernetes.invariants import parse_invariant_options
 from tests.conformance.failover_search.files import ZONE, keep_apart, make_autoscaler, make_budget, make_workload, write_objects

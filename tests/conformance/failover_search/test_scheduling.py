@@ -13,8 +13,8 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.explore.explorer import Statistics
 from kubeproof.conformance.failover_search import result as of_result
 from kubeproof.conformance.failover_search import running, scheduling, sizing
-from kubeproof.conformance.run.progress import open_progress
-from kubeproof.conformance.run.terminal import ERASE_ROW_ABOVE
+from kubeproof.conformance.run.text.progress import open_progress
+from kubeproof.conformance.run.text.terminal import ERASE_ROW_ABOVE
 from tests.conformance.failover_search.files import keep_apart, make_budget, make_workload, write_objects
 
 DB = make_workload("StatefulSet", "db", 2)

@@ -12,8 +12,8 @@ from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.report.together import diagnose_all
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.renaming import Renaming
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.renaming import Renaming
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.failover_search.files import ZONE, describe_plane, keep_apart, make_workload, search_files, write_objects
 

@@ -13,7 +13,7 @@ from kubeproof.conformance.histories.history import partition_history
 from kubeproof.conformance.histories.model import CasRegister
 from kubeproof.conformance.histories.transactions import Transactions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.histories.random_histories import Traffic, changed, history
 from tests.conformance.histories.wing_gong import is_linearizable
 

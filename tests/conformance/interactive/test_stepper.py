@@ -13,8 +13,8 @@ import kubeproof
 from kubeproof.conformance.explore import plain
 from kubeproof.conformance.interactive.screen import Progress, Screen
 from kubeproof.conformance.interactive.stepper import Stepper
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import QUICK, list_shipped, load
 from tests.commands import run
 

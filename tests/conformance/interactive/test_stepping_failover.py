@@ -15,7 +15,7 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.interactive import documented
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS

@@ -11,7 +11,7 @@ from kubeproof.conformance.outages.bounds.bounds import Bounds
 from kubeproof.conformance.outages.bounds.outcomes import list_outcomes
 from kubeproof.conformance.outages.inputs.steps import Action as Verb
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.failover_model.states.roster import Action, Machine, Roster
 from tests.conformance.outages.clusters import make_zones, read
 from tests.sampling import sample

@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.record.etcd import endpoint
-from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.results.decision import Account, decide
 from tests.attacks.inputs import make_conform_apiserver
 from tests.conformance.cli.test_shared_options import COMMANDS, list_flags
 from tests.conformance.conform.store_faults import CountOfPage

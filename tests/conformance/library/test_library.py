@@ -15,7 +15,7 @@ from kubeproof import testing
 from kubeproof.conformance.histories import judge
 from kubeproof.conformance.histories.model import KeyValue
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.impl.store import Server, StoreError
 from kubeproof.impl.store.requests import PutRequest
 

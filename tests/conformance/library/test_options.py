@@ -21,7 +21,7 @@ from kubeproof.conformance.commands.verify.job import Verification
 from kubeproof.conformance.commands.verify.options import VerifyOptions
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.library.arguments import open_execution
-from kubeproof.conformance.run.details.kinds import KINDS
+from kubeproof.conformance.run.results.details.kinds import KINDS
 from kubeproof.conformance.workers.executor import InProcess
 from tests.commands import run
 from tests.recorded import TESTDATA

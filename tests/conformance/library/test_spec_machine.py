@@ -7,7 +7,7 @@ import pytest
 
 from kubeproof.conformance.library.lockstep import Deviation
 from kubeproof.conformance.library.spec_machine import run_machine, spec_machine
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 FENCING = Path(__file__).parents[3] / "docs/examples/fencing.py"
 

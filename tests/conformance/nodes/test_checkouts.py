@@ -19,8 +19,8 @@ from kubeproof.conformance.nodes.conversation import Conversation
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP, Program
 from kubeproof.conformance.nodes.protocol import Event, Message, Step, encode_canonically
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import require_no_program
 from tests.blocks import read_block

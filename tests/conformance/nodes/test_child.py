@@ -23,7 +23,7 @@ from kubeproof.conformance.nodes.node import CAMPAIGN, Answer, Event, Panic
 from kubeproof.conformance.nodes.process import Process
 from kubeproof.conformance.nodes.retake import retake
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.nodes.programs import MENDED, cluster, edited, written
 from tests.timing import TIMEOUT_S, wait_until
 

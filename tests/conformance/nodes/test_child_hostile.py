@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.retake import draw_random_path, retake
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.nodes.programs import cluster, edited, written
 from tests.timing import TIMEOUT_S
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.nodes.member import Member, Panicked
 from kubeproof.conformance.nodes.node import CAMPAIGN, Answer, State
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.recorded import narrate_path
 from tests.conformance.nodes.counters import Counters
 

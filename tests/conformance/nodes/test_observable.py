@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.compare import compare, compare_observable
 from tests.conformance.nodes.programs import edited, written
 from tests.timing import expire_after

@@ -18,9 +18,9 @@ from kubeproof.conformance.nodes.child import Child
 from kubeproof.conformance.nodes.node import Event, Panic, Role, Sent
 from kubeproof.conformance.nodes.programs import HASHICORP, PROGRAMS, TIKV, Program
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Header
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import recorded, track_record
 from kubeproof.conformance.scenarios.compare import compare_observable
 from kubeproof.conformance.scenarios.explore import How, explore

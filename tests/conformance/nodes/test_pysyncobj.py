@@ -15,8 +15,8 @@ from kubeproof.conformance.nodes.node import CAMPAIGN, HEARTBEAT, PROPOSE, RESTA
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.nodes.pysyncobj.process import LEADER, Local, freeze_message, thaw_message
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import track_record as bugs
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from tests.sampling import sample

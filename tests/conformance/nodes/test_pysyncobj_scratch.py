@@ -17,8 +17,8 @@ from kubeproof.conformance.nodes.pysyncobj import PySyncObj, scratch
 from kubeproof.conformance.nodes.pysyncobj.process import Local
 from kubeproof.conformance.nodes.retake import confirm
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load

@@ -12,8 +12,8 @@ from kubeproof.conformance.explore.system import Event, Message, Step, Transitio
 from kubeproof.conformance.nodes.cluster import BREAK, model
 from kubeproof.conformance.nodes.pysyncobj import PySyncObj, versions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from tests.conformance.nodes.counters import Counters
 

@@ -33,8 +33,8 @@ from kubeproof.conformance.nodes.raftos.release import RELEASE
 from kubeproof.conformance.nodes.raftos.scratch import find_first_difference
 from kubeproof.conformance.nodes.retake import draw_random_path
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import FULL, Scenario, list_shipped, load, validate_scenario
 from tests.sampling import sample

@@ -12,8 +12,8 @@ from kubeproof.conformance.nodes.catalogue import REFERENCE, create_node
 from kubeproof.conformance.nodes.encoding import convert_to_json, decode_message, encode_message
 from kubeproof.conformance.nodes.node import Event, Panic
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 from kubeproof.conformance.systems.raft.model.model import build_raft_model

@@ -37,10 +37,10 @@ from kubeproof.conformance.operators.harness.record import (
 )
 from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.oracles import UNWATCHED
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.outputs import is_output
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers.executor import InProcess
 from kubeproof.conformance.workers.processes import Processes
 

@@ -13,7 +13,7 @@ from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.operators.design import DesignOracle
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Ending, Exchange, Key, Record, RecordedWrite
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.apiserver.bodies import PROTOBUF
 from kubeproof.impl.apiserver.messages import Request
 

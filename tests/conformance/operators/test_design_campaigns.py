@@ -8,7 +8,7 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 pytestmark = pytest.mark.long
 

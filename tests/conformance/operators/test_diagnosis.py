@@ -3,8 +3,8 @@
 import pytest
 
 from kubeproof.conformance.commands.operator.failures import describe_group
-from kubeproof.conformance.run.details.campaign import FailureGroup
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.campaign import FailureGroup
+from kubeproof.conformance.run.results.verdict import Verdict
 
 
 @pytest.mark.parametrize(("property_", "is_shown"), [("no_exit", True), ("same_state", False)])

@@ -20,8 +20,8 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.result import check_operator
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account, decide
 
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
 locks = pytest.importorskip("kubeproof.conformance.operators.harness.control_plane.locks", exc_type=ImportError)

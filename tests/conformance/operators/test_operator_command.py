@@ -16,7 +16,7 @@ import kubeproof
 from kubeproof.conformance.operators import campaign, tester
 from kubeproof.conformance.operators.harness.inputs import OperatorTest, Step
 from kubeproof.conformance.operators.reference import Reference
-from kubeproof.conformance.run.unfinished import hash_program
+from kubeproof.conformance.run.disk.unfinished import hash_program
 from kubeproof.conformance.workers import cluster
 from kubeproof.conformance.workers.processes import Processes
 from tests.timing import wait_until

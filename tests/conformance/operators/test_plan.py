@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import SETUP, generate_first_plan
 from kubeproof.conformance.operators.tester import InvariantMonitor
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 pytestmark = pytest.mark.fast
 

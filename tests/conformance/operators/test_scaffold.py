@@ -11,7 +11,7 @@ from kubeproof.conformance.operators.changes import find_patch, postpone_schedul
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import PLAN, SETUP, NoPlan, generate_first_plan
 from kubeproof.conformance.operators.scaffold.executable import find_executable
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests import commands
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_remote_release
 

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from kubeproof.conformance.commands.failover.outages import format_cell
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.outages.clusters import MANAGER, SCHEDULER, check, format_results, make_workload, make_zones, read
 
 SERVER = ["etcd", "kube-apiserver", MANAGER, SCHEDULER, "kubelet"]

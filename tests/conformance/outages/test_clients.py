@@ -14,7 +14,7 @@ from kubeproof.conformance.outages.inputs.records import point_to
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.bounds.test_bounds import generate_story, list_excesses
 from tests.conformance.outages.clusters import (
     MANAGER,

@@ -11,7 +11,7 @@ from kubeproof.conformance.outages.inputs.lines import conceal_words
 from kubeproof.conformance.outages.inputs.reading import KEYS, read_spec
 from kubeproof.conformance.report.screen import format_table
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages import files
 from tests.conformance.outages.clusters import check, check_spec, diagnose, format_results, make_workload, read, tolerate
 

@@ -8,7 +8,7 @@ from kubeproof.conformance.outages.describing import format_description
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.clusters import diagnose
 from tests.conformance.outages.files import SECRET, ZONES
 

@@ -20,7 +20,7 @@ from kubeproof.conformance.outages.leadership import simulate_overlaps
 from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.outages.simulation.lifecycle import time_shutdown
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.outages.bounds.test_bounds import list_excesses
 from tests.conformance.outages.clusters import MANAGER, SCHEDULER, check, format_results, make_zones, read, write

@@ -13,8 +13,8 @@ from kubeproof.conformance.outages.inputs.lasting import LASTING, fail_processes
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.inputs.records import ELECTED
 from kubeproof.conformance.outages.result import Checker
-from kubeproof.conformance.run.details.failover import FailoverDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.failover import FailoverDetails
 from tests.recorded import TESTDATA
 from tools.incidents.endpoints import CONFIGURATIONS
 from tools.incidents.matrix import ENDPOINTS, VIRTUAL_ADDRESSES

@@ -16,8 +16,8 @@ from kubeproof.conformance.outages.inputs.periods import find_longest
 from kubeproof.conformance.outages.result import Checker, check_failover
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import simulate
-from kubeproof.conformance.run.configuration import InvalidKey
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.settings.configuration import InvalidKey
 from tests.conformance.outages.clusters import (
     BALANCER,
     KEEPING,

@@ -8,8 +8,8 @@ from kubeproof.conformance.outages.describing import format_description
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.skew import VERSION_SKEW, account_for_skew
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.commands import run
 from tests.conformance.outages.clusters import BALANCER, MANAGER, SCHEDULER, check, check_spec, make_zones, read, write
 from tests.conformance.outages.files import TALOS

@@ -3,7 +3,7 @@
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 
 PROPERTY = "revisions_never_repeat"
 """A property of `backup` with a short proof."""

@@ -9,7 +9,7 @@ from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.custom_file import import_specification
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.typed_store import verification
 from kubeproof.models.typed_store.proof.queries import Effort
 from tests import commands

@@ -5,7 +5,7 @@ import pytest
 from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests import commands
 
 pytestmark = pytest.mark.long

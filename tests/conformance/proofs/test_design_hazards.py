@@ -7,8 +7,8 @@ from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.properties import require_properties
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.properties import require_properties
 
 HAZARD = '@design.hazard(cause="Its cache may lag.", advice="Wait a moment.")\n'
 BACKUPS = f'''from kubeproof.spec import Design, Name

@@ -5,9 +5,9 @@ from dataclasses import replace
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.together import diagnose_all
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.proof import NamedHypothesis, Need, ProofDetails
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.proof import NamedHypothesis, Need, ProofDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 
 FENCING = NamedHypothesis("fencing", "no former leader writes", unmet=True)
 

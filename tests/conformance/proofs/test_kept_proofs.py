@@ -15,9 +15,9 @@ from kubeproof.conformance.explore.dependencies import find_direct_imports
 from kubeproof.conformance.proofs import kept, work
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.kept import SWITCH
+from kubeproof.conformance.run.disk.kept import SWITCH
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.unfinished import PACKAGE
 from kubeproof.models import catalogue
 from kubeproof.models.logic.prover import Prover
 from kubeproof.models.logic.unbounded import Status

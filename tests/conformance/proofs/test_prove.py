@@ -25,8 +25,8 @@ from kubeproof.conformance.proofs.prove import load_hints, prove, prove_loaded, 
 from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.models import catalogue
 from kubeproof.models.logic import ANY, FALSE, Action, Element, Formula, Specification, exists, forall, hints, ite

@@ -13,9 +13,9 @@ import kubeproof
 from kubeproof.conformance.proofs import custom, work
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run import limits as run_limits
-from kubeproof.conformance.run.collector import throttle_collector
-from kubeproof.conformance.run.gaps import GapKind, Limit
 from kubeproof.conformance.run.limits import FirstTurn, Limits
+from kubeproof.conformance.run.process.collector import throttle_collector
+from kubeproof.conformance.run.results.gaps import GapKind, Limit
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.models.logic import deadline, z3_terms
 from kubeproof.models.logic.prover import Prover

@@ -13,8 +13,8 @@ from kubeproof.conformance.commands.prove.text import FOR_PROOFS
 from kubeproof.conformance.proofs.chain import list_hypotheses, list_unmet, name_hypothesis
 from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.conformance.report.screen import format_screen
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.proof import ProofDetails
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.proof import ProofDetails
 from kubeproof.models import catalogue
 from kubeproof.models.coverage import INHERITED, INHERITED_SENTENCE, get_coverage
 from kubeproof.models.logic import hints

@@ -10,7 +10,7 @@ from kubeproof.conformance.proofs import custom
 from kubeproof.conformance.proofs.custom_file import import_specification
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models import catalogue
 from tests.conformance.proofs.test_custom import HEAD, LOCK
 

@@ -15,7 +15,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.member_log import MemberLog, find_last_words
 from kubeproof.conformance.record.etcd.server import Member
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.record.etcd import BINARY, needs_etcd
 from tests.timing import TIMEOUT_S, wait_until
 

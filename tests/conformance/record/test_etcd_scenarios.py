@@ -10,7 +10,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS, put_without_previous
 from kubeproof.conformance.record.etcd.server import read_etcd_version, run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 from tests.timing import wait_until
 

@@ -15,8 +15,8 @@ import pytest
 
 from kubeproof.conformance.record.etcd.load import POLL_S, Load
 from kubeproof.conformance.record.etcd.workload import make_etcd_workload
-from kubeproof.conformance.run.children import Child
-from kubeproof.conformance.run.interruption import interrupt_on_signals
+from kubeproof.conformance.run.process.children import Child
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 from tests.timing import TIMEOUT_S
 
 

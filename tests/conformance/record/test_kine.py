@@ -14,8 +14,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.command import record_running
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.record.etcd.server import find_free_ports
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from tests.timing import wait_until
 
 pytestmark = pytest.mark.xdist_group("processes")

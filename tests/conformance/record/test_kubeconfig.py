@@ -24,7 +24,7 @@ from kubeproof.conformance.record.kubernetes import kubeconfig as reader
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.record.api_server import api_server, kubeconfig
 from tests.timing import TIMEOUT_S
 

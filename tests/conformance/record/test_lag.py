@@ -4,7 +4,7 @@ import pytest
 
 from kubeproof.conformance.record.kubernetes.lag import find_lags
 from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, Step
-from kubeproof.conformance.run.features import Consequence
+from kubeproof.conformance.run.results.features import Consequence
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 

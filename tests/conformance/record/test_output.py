@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.record.output import CannotBeWritten, open_output
-from kubeproof.conformance.run.outputs import is_by_product
+from kubeproof.conformance.run.disk.outputs import is_by_product
 
 pytestmark = pytest.mark.fast
 

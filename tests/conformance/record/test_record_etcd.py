@@ -24,8 +24,8 @@ from kubeproof.conformance.record.etcd.record import Plan, record_run
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic, Traffic
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.store import Version
 from tests.conformance.record.etcd import BINARY, needs_etcd, require_fixed_etcd
 from tests.timing import TIMEOUT_S, wait_until

@@ -17,8 +17,8 @@ from kubeproof.conformance.record.kubernetes.numbering import Numbering
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
 from kubeproof.conformance.record.kubernetes.watches import PATHS
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.record.api_server import kubeconfig
 from tests.conformance.serve.server import PROGRAM, Server, served
 from tests.timing import TIMEOUT_S, wait_until

@@ -14,8 +14,8 @@ from kubeproof.conformance.record.etcd import cleanup, endpoint, shared
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, UNAVAILABLE, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import Security
 from kubeproof.conformance.record.etcd.record import Plan
-from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 from kubeproof.impl.store import requests as etcd
 from tests.conformance.conform.store_faults import Proxy, is_put
 from tests.conformance.conform.test_store import EVERYTHING, serving

@@ -17,7 +17,7 @@ from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.stream import Stream
 from kubeproof.conformance.record.kubernetes.watches import PATHS, record
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests import commands
 from tests.conformance.record.api_server import Exchange, Step, api_server, event, kubeconfig, pod
 

@@ -12,9 +12,9 @@ import pytest
 from kubeproof.conformance.report.branch import lay_out_branch
 from kubeproof.conformance.report.history import History
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, Header, write_run
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios import sweeping
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay

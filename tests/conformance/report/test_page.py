@@ -18,12 +18,12 @@ from kubeproof.conformance.commands.failover.outages import SUBJECTS
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.proofs.chain import list_links
 from kubeproof.conformance.report import write_report
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
-from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails, Guarantee, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.results.details.store import StoreDetails, StoreNeed
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, Header, write_run
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.election.trace.events import Event as ElectorEvent
 from kubeproof.conformance.systems.election.trace.events import Options, Trace

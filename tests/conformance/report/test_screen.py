@@ -16,10 +16,10 @@ from kubeproof.conformance.report.lines import fit
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.screen import format_screen
 from kubeproof.conformance.report.together import describe_as_json, format_plain_text
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 BLOCKED = Problem(
     Heading.VIOLATED,

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.gaps import GapKind, Limit, name_reached_limits
 from kubeproof.conformance.run.limits import LimitReached, Limits, available_processors, explain_stop
-from kubeproof.conformance.run.machine import find_memory_cap
+from kubeproof.conformance.run.results.gaps import GapKind, Limit, name_reached_limits
+from kubeproof.conformance.run.results.machine import find_memory_cap
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
 from kubeproof.conformance.workers.processes import make_local_executor
@@ -93,7 +93,7 @@ def test_stopped_work_knows_its_limit() -> None:
 )
 def test_a_cap_of_memory_limits_the_workers(groups, files, workers, tmp_path, monkeypatch) -> None:
     write_groups(tmp_path, groups, files)
-    monkeypatch.setattr("kubeproof.conformance.run.machine.find_memory_cap", lambda: find_memory_cap(tmp_path))
+    monkeypatch.setattr("kubeproof.conformance.run.results.machine.find_memory_cap", lambda: find_memory_cap(tmp_path))
     assert getattr(make_local_executor(8), "size", 1) == workers
 
 

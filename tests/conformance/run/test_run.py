@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from msgspec import Struct, json
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, Header, RunReader, RunWriter, write_run
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.trace import raft_events

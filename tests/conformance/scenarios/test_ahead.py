@@ -9,8 +9,8 @@ import time
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.workers.processes import make_local_executor
 

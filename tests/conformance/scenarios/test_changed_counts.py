@@ -14,8 +14,8 @@ from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.parts import select_parts
 from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.workers.processes import make_local_executor
 

@@ -18,8 +18,8 @@ from kubeproof.conformance.commands.verify.claims import Row, get_subject, read_
 from kubeproof.conformance.commands.verify.components import DESIGNS
 from kubeproof.conformance.commands.verify.designs import load_design
 from kubeproof.conformance.commands.verify.selection import read_selection
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.catalogue import NAMES, load
 
 ROWS = read_claims()

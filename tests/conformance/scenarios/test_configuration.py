@@ -12,8 +12,8 @@ from kubeproof.conformance.commands.verify.cli import verify
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.operators.accepting import accept
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.configuration import InvalidKey, convert
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 VALUES = ["A.b", "a/b", " ", 1, 0, 1.5, True, None, [], [1], {}, {"odd": 1}]

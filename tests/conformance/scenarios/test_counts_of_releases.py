@@ -8,8 +8,8 @@ import pytest
 
 from kubeproof.conformance.catalogue import OF_KUBERNETES
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.scenario import (
     BUGS,

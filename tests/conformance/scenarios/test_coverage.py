@@ -16,8 +16,8 @@ from kubeproof.conformance.commands.verify.cli import verify as verify_command
 from kubeproof.conformance.explore import known_steps
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.walk import walk

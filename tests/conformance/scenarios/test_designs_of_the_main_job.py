@@ -13,9 +13,9 @@ from kubeproof.conformance.commands.verify.components import DESIGNS
 from kubeproof.conformance.commands.verify.designs import check_logs, list_logs, load_design, locate_design
 from kubeproof.conformance.commands.verify.parts import select_parts
 from kubeproof.conformance.commands.verify.selection import read_selection
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.unfinished import PACKAGE
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.designs import explore_design_file
 from tools.audit_logs.scenario import list_names
 from tools.manual.ids import list_hazards_of_designs

@@ -11,7 +11,7 @@ from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.scenarios.explore import explore
 from tests.commands import run
 

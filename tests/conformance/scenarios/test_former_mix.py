@@ -13,8 +13,8 @@ from kubeproof.conformance.interactive.runs import open_run
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay, restore_path
 from kubeproof.conformance.scenarios.scenario import load

@@ -16,8 +16,8 @@ from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.refinement.goals import NEVER_CALM, VACUOUS, Outcome
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import goals
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
 from kubeproof.conformance.scenarios.refine import find_refinement_map

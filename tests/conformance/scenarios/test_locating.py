@@ -14,11 +14,11 @@ from benchmarks.mutants.mutations import ROOT, Mutation, apply
 from kubeproof.conformance.commands.verify.checks import explore_with_refinements, list_explorations, list_faultless_runs
 from kubeproof.conformance.explore.compiled.compiling import postpone_machine_code
 from kubeproof.conformance.explore.system import Model, Property
-from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.details.exploration import CodePlace, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
+from kubeproof.conformance.run.results.details.exploration import CodePlace, ExplorationDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import executed, explore, locating
 from kubeproof.conformance.scenarios.refine import Rejection
 from kubeproof.conformance.scenarios.scenario import Scenario, load

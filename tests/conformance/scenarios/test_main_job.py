@@ -33,14 +33,14 @@ from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run import kept, unfinished
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
-from kubeproof.conformance.run.details.proof import STOPS_WRITING, NamedHypothesis, ProofDetails
-from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.disk import kept, unfinished
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
+from kubeproof.conformance.run.results.details.proof import STOPS_WRITING, NamedHypothesis, ProofDetails
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load, load_in_default_release
 from kubeproof.conformance.workers.processes import make_local_executor

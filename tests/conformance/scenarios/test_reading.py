@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import load
 
 OWN = """system: register

@@ -12,9 +12,9 @@ import pytest
 from kubeproof.conformance.explore.plain import GlobalState, generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Header
-from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios import recorded
 from kubeproof.conformance.scenarios.scenario import Scenario, validate_scenario
 

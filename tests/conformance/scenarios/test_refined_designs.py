@@ -3,8 +3,8 @@
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 
 HAZARD = '@design.hazard(cause="Its cache may lag.", advice="Suspend it early.")\n'

@@ -18,8 +18,8 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.own_model import import_model
 from kubeproof.conformance.scenarios.replay import replay

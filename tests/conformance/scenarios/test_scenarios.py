@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.refine import find_refinement_map
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, list_shipped, load

@@ -10,8 +10,8 @@ import pytest
 
 from kubeproof.conformance.catalogue import MAPS, load_known_bugs
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import scenario as scenarios
 from kubeproof.conformance.scenarios import track_record as bugs
 from kubeproof.conformance.scenarios.refine import Refinement, refine

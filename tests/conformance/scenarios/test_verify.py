@@ -11,8 +11,8 @@ import pytest
 from kubeproof.conformance.commands.verify.checks import REAL, list_replays
 from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
 from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.raft.log import RaftLog

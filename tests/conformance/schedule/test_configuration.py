@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.schedule.placement import place
 
 TEAMS = Path(__file__).with_name("teams.py")

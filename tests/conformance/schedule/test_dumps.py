@@ -9,8 +9,8 @@ import pytest
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.schedule.placement import place
 from tests.conformance.schedule.test_schedule import listed, node, pod
 from tests.recorded import TESTDATA

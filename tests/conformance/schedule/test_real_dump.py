@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.schedule.applying import plan_change
 from kubeproof.conformance.schedule.installation import install
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder

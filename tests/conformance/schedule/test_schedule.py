@@ -13,10 +13,10 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.commands.schedule.advice import list_remedies
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.details.placement import NodeRejection
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.placement import NodeRejection
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents
 from tests.conformance.cli.test_contract import COMMON, run

@@ -6,8 +6,8 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.serve.real_components import SCHEDULER, component, find
 from tests.conformance.serve.server import Cluster, served

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.record.etcd.endpoint import Security, connect
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate, generate_certificate
 from kubeproof.impl.store.requests import PutRequest, PutResponse
 from tests.conformance.serve.server import PROGRAM

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.handler import Clock, Handler
 from kubeproof.conformance.serve.journal import FILE, Journal
 from kubeproof.conformance.serve.recording import Recording

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.serve.server import Cluster, served
 from tests.timing import wait_until

@@ -12,7 +12,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.serve.real_components import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, api_server, component, find
 from tests.conformance.serve.server import Cluster, served

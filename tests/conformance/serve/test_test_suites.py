@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.serve import serve
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.background import Cluster
 from kubeproof.conformance.serve.manifests import read_manifests
 from tests.conformance.serve import server

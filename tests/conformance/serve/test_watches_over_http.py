@@ -14,7 +14,7 @@ import websocket
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.serve import handler
 from kubeproof.conformance.serve.application import Application
 from kubeproof.impl.apiserver import watch

@@ -11,7 +11,7 @@ import pytest
 pytest.importorskip("httptools")
 pytest.importorskip("cryptography")
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import generate_certificate
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.webhook_client import RESPONSE_MAX, WebhookClient

@@ -15,7 +15,7 @@ pytest.importorskip("cryptography")
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.serve.mock_webhook import mock_webhook
 from tests.conformance.serve.server import served
 from tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, add, convert, rule, timer, timers, webhook

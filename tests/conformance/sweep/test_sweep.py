@@ -18,10 +18,10 @@ from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.failures import SEARCH, find_id
-from kubeproof.conformance.run.interruption import Interrupted
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.process.interruption import Interrupted
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import SEARCH, find_id
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load

@@ -4,7 +4,7 @@ import pytest
 
 from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_input
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.explore import How
 from tests.conformance.sweep_inputs.sweeping import make_workload
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests import commands
 from tests.conformance.sweep_inputs.sweeping import format_text, list_hazards, make_workload
 from tests.sampling import sample_first

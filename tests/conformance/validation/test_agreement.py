@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.evaluation import planner
 from kubeproof.conformance.validation.evaluation.trace import resolve_trace

@@ -13,9 +13,9 @@ import pytest
 
 import kubeproof
 from benchmarks import trace_validation
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.conformance.validation.search import deciding

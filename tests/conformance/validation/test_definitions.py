@@ -10,7 +10,7 @@ from runpy import run_path
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.validation.evaluation import majorities
 from kubeproof.conformance.validation.evaluation.initial import list_starts
 from kubeproof.conformance.validation.evaluation.trace import resolve_trace

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.validation.checking import check_logs
 from kubeproof.conformance.validation.formats.itf import is_itf, read_itf
 from tests.conformance.validation.specs import voting

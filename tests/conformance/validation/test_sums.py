@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.spec import Boolean, Integer, Specification, forall, ite
 from tests.conformance.validation.specs import Node
 from tests.conformance.validation.test_checking import check

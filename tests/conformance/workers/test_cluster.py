@@ -14,8 +14,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from kubeproof.conformance.run.outputs import make_evidence_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.outputs import make_evidence_folder
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.workers import cluster
 from tests import commands
 from tests.ray_cluster import running

@@ -4,7 +4,7 @@ import pytest
 
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.impl.real import for_each_trace
 
 

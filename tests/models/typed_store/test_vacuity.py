@@ -8,7 +8,7 @@ from kubeproof.conformance.commands.prove.failures import list_failures
 from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.typed_store import verification
 
 pytestmark = pytest.mark.long

@@ -6,7 +6,7 @@ from contextlib import ExitStack
 import pytest
 
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.models.unfenced.cluster import Cluster, start_plane
 
 

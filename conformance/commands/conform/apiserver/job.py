@@ -10,11 +10,11 @@ from kubeproof.conformance.commands.conform.apiserver.options import ApiServerOp
 from kubeproof.conformance.commands.execution import Execution, create_out_folder
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
-from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.process.extras import require_extra
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.progress import show_progress
 
 
 def make_jobs(options: ApiServerOptions, _execution: Execution) -> list[Job]:
@@ -26,7 +26,7 @@ def make_jobs(options: ApiServerOptions, _execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.apiserver.resources import read_object
     from kubeproof.conformance.conform.apiserver.result import KIND, check_api_servers
     from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
-    from kubeproof.conformance.run.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.process.interruption import interrupt_on_signals
 
     require_known("--forbid", options.forbid, HAZARDS)
     options.require_valid()

@@ -6,8 +6,8 @@ import re
 from collections.abc import Mapping
 
 from kubeproof.conformance.commands.options import Count, Options, Positive, Seconds
-from kubeproof.conformance.run.fault_commands import require_valid_commands
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.fault_commands import require_valid_commands
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class ApiServerOptions(Options):

@@ -14,12 +14,12 @@ from kubeproof.conformance.report.features import tabulate_if_partial
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.features import NUMERIC_VERSIONS, Support
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.features import NUMERIC_VERSIONS, Support
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.names import join_names
 
 STEPS_MAX = 40
 """Of a longer example only the evidence and the faults are drawn."""

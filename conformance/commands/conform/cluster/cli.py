@@ -20,8 +20,8 @@ from kubeproof.conformance.cli.options import (
 )
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.conform.cluster.options import DEFAULTS, GENERATED, JOBS, ROUNDS, ClusterOptions
-from kubeproof.conformance.run.extras import require_extra
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.extras import require_extra
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 @click.command("cluster", cls=Command, manual="conform-cluster.md")

@@ -10,12 +10,12 @@ from kubeproof.conformance.commands.conform.cluster.options import GENERATED, JO
 from kubeproof.conformance.commands.execution import Execution, create_out_folder
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
-from kubeproof.conformance.run.extras import require_extra
-from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.releases import check_release
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.extras import require_extra
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.settings.releases import check_release
 
 
 def make_jobs(

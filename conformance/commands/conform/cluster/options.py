@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Count, Options, Positive, Seconds
-from kubeproof.conformance.run.releases import GivenRelease
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import GivenRelease
 
 GENERATED = 20
 """The number of generated plans that a seed adds to the default run."""

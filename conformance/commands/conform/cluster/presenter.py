@@ -11,14 +11,14 @@ from kubeproof.conformance.report.features import tabulate_features
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.acceptance import read_property
-from kubeproof.conformance.run.details.cluster import ClusterDetails, ClusterDifference
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.features import Support
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.properties import list_unchecked
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.results.details.cluster import ClusterDetails, ClusterDifference
+from kubeproof.conformance.run.results.features import Support
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.settings.acceptance import read_property
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.properties import list_unchecked
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import format_count
 
 
 class ClusterPresenter(Presenter[ClusterDetails]):

@@ -23,11 +23,11 @@ from kubeproof.conformance.operators.demands import UPGRADE, list_campaign_deman
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.options import Options, split_command
 from kubeproof.conformance.operators.result import prepare_campaign
-from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.details.campaign import ComponentDetails
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
 from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.conformance.workers.processes import Supervisors

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from kubeproof.conformance.commands.operator.options import CampaignOptions
 from kubeproof.conformance.commands.options import Positive
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class ComponentOptions(CampaignOptions):

@@ -13,7 +13,7 @@ from kubeproof.conformance.commands.operator.presenter import OperatorPresenter
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.campaign import ComponentDetails, FailureGroup
+from kubeproof.conformance.run.results.details.campaign import ComponentDetails, FailureGroup
 
 
 class ComponentPresenter(OperatorPresenter):

@@ -11,12 +11,12 @@ from kubeproof.conformance.commands.conform.elector.options import DEFAULTS, Ele
 from kubeproof.conformance.commands.execution import Execution, create_out_folder
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.operators.options import split_command
-from kubeproof.conformance.run.configuration import read_pattern
-from kubeproof.conformance.run.extras import require_extra
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.extras import require_extra
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.configuration import read_pattern
+from kubeproof.conformance.run.settings.names import require_known
+from kubeproof.conformance.run.text.progress import show_progress
 
 NO_DRIVER = (
     "expected the command of a driver after --: a program that runs your elector, and prints LEADING and STOPPED; "
@@ -31,7 +31,7 @@ def make_jobs(options: ElectorOptions, _execution: Execution) -> list[Job]:
     from kubeproof.conformance.conform.elector.driver import Markers
     from kubeproof.conformance.conform.elector.process import EXISTING
     from kubeproof.conformance.conform.elector.result import KIND, check_elector
-    from kubeproof.conformance.run.interruption import interrupt_on_signals
+    from kubeproof.conformance.run.process.interruption import interrupt_on_signals
     from kubeproof.conformance.systems.election.trace.events import SECONDS_MAX, Timers
     from kubeproof.conformance.systems.election.trace.hazards import HAZARDS
 

@@ -12,9 +12,9 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, make_tabl
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes, state_guard
-from kubeproof.conformance.run.details.elector import ElectorDetails, ElectorFinding
-from kubeproof.conformance.run.details.evidence import Place
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.elector import ElectorDetails, ElectorFinding
+from kubeproof.conformance.run.results.details.evidence import Place
+from kubeproof.conformance.run.results.verdict import Verdict
 
 SENTENCES = {
     "one_guarded_leader": "At most one candidate acts as leader, apart from known hazards such as a paused leader.",

@@ -11,11 +11,11 @@ from kubeproof.conformance.conform.store.result import KIND, check_store
 from kubeproof.conformance.record.etcd.client import User
 from kubeproof.conformance.record.etcd.custom_faults import list_faults
 from kubeproof.conformance.record.etcd.endpoint import Security
-from kubeproof.conformance.run.configuration import read_pattern
-from kubeproof.conformance.run.interruption import interrupt_on_signals
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.process.interruption import interrupt_on_signals
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.settings.configuration import read_pattern
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.impl.release import parse_version
 
 

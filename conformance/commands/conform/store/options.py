@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from kubeproof.conformance.commands.options import Options, Positive, Seconds
-from kubeproof.conformance.run.fault_commands import require_valid_commands
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.fault_commands import require_valid_commands
+from kubeproof.conformance.run.results.result import InvalidInput
 
 
 class StoreOptions(Options):

@@ -14,9 +14,9 @@ from kubeproof.conformance.report.diagnosis import Note, Problem, make_table
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import Presenter
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
-from kubeproof.conformance.run.gaps import GapKind
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.store import StoreDetails, StoreNeed
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
 
 FURTHER_MAX = 5
 

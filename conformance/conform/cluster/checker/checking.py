@@ -26,13 +26,13 @@ from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.known_flaws.races import RACES
 from kubeproof.conformance.conform.known_flaws.scene import Scene, parse_version
 from kubeproof.conformance.operators.harness.record import ErrorResponse, Key
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import AnyFinding, Finding, Version, apply_excuses
-from kubeproof.conformance.run.format import name_controller
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.reading.format import name_controller
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding, Version, apply_excuses
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_type, list_rejections

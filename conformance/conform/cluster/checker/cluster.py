@@ -12,8 +12,8 @@ from kubeproof.conformance.conform.cluster.trace.store import WatchedStore
 from kubeproof.conformance.conform.cluster.trace.trace import NOWHERE, Change, Rest, Trace
 from kubeproof.conformance.operators.harness.control_plane.server import derive_object_key
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

@@ -34,8 +34,8 @@ from kubeproof.conformance.conform.cluster.trace.mistypings import TYPED, Mistyp
 from kubeproof.conformance.conform.cluster.trace.sharing import Shared, qualify_uid
 from kubeproof.conformance.conform.cluster.trace.trace import Change, Trace
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.objects import uids
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, labels, owners, uid

@@ -11,19 +11,19 @@ from typing import Any
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
 from kubeproof.conformance.conform.cluster.trace.periods import REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.folders import is_folder
-from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, LogOptions, Recording, name_profile
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.ndjson import LineDecoder, align_to_lines, open_archives_around, read_blocks, read_chunks
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.folders import is_folder
+from kubeproof.conformance.run.reading.format import CACHE_LAG, CheckedTrace, LogOptions, Recording, name_profile
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, align_to_lines, open_archives_around, read_blocks, read_chunks
+from kubeproof.conformance.run.reading.unread import UnreadKeys
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader

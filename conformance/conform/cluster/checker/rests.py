@@ -20,8 +20,8 @@ from kubeproof.conformance.conform.cluster.trace.trace import NOWHERE, Rest
 from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY, WITHOUT_ROW
 from kubeproof.conformance.operators.harness.record import Key, RuleFinding
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, controller, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, make_object_key

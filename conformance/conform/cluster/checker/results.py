@@ -12,8 +12,8 @@ from kubeproof.conformance.conform.cluster.trace.completion import Fields
 from kubeproof.conformance.conform.cluster.trace.trace import Change, Trace
 from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.operators.harness.record import RuleFinding
-from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded

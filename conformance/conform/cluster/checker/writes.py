@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.cluster.comparison.reasons import Effect, com
 from kubeproof.conformance.conform.cluster.trace.trace import Change
 from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.conform.specifications import Refinement, check_refinement
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write

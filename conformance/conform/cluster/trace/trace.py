@@ -33,7 +33,7 @@ from msgspec import Struct
 
 from kubeproof.conformance.conform.cluster.trace.completion import Fields, complete, identify
 from kubeproof.conformance.conform.cluster.trace.mistypings import Mistypings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import qualify_resource
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import is_dry_run
 from kubeproof.conformance.systems.kubernetes.logs.readers.clients import parse_target

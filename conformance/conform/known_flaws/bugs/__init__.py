@@ -18,7 +18,7 @@ from kubeproof.conformance.conform.known_flaws.bugs import (
     volumes,
 )
 from kubeproof.conformance.conform.known_flaws.scene import Scene
-from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.results.findings import Excuse
 
 _MODULES = (
     budgets,

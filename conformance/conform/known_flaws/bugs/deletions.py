@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong, list_withheld
 from kubeproof.conformance.conform.known_flaws.scene import Scene
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, find_tolerations, node_of, taints, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 

@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, 
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong, list_withheld
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, controller, has_ended, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.rules.replicas import get_spec_replicas

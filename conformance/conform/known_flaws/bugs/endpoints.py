@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, 
 from kubeproof.conformance.conform.known_flaws.queries import get_wrong, is_right_without
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.harness.record import RecordedWrite
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     controller,

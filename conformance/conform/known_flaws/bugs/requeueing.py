@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.known_flaws.bugs.openings import list_opening
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses, until
 from kubeproof.conformance.conform.known_flaws.queries import get_wrong, leaves
 from kubeproof.conformance.conform.known_flaws.scene import Scene
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     REQUIRED,
     Object,

@@ -8,7 +8,7 @@ from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, 
 from kubeproof.conformance.conform.known_flaws.queries import get_wrong, has_rejection, list_withheld
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses, until
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong
 from kubeproof.conformance.conform.known_flaws.scene import Scene
-from kubeproof.conformance.run.findings import ALL_RELEASES
+from kubeproof.conformance.run.results.findings import ALL_RELEASES
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.volumes import CLAIMS, get_claim_uid, may_bind

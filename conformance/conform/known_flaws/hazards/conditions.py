@@ -8,7 +8,7 @@ from kubeproof.conformance.conform.known_flaws.declaration import Cause, KeyedFi
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.hazards import Condition, collect_conditions
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Releases
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Releases
 
 
 @dataclass(frozen=True)

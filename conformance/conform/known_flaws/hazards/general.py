@@ -8,7 +8,7 @@ from __future__ import annotations
 from kubeproof.conformance.conform.known_flaws.hazards import interruptions, lags, pods, predecessors, stateful_sets, true_state
 from kubeproof.conformance.conform.known_flaws.hazards.conditions import declare
 from kubeproof.conformance.conform.known_flaws.hazards.rivals import misses_rival
-from kubeproof.conformance.run.findings import Releases
+from kubeproof.conformance.run.results.findings import Releases
 
 HAZARDS = (
     *declare(

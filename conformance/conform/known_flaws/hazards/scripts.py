@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.known_flaws.hazards.shipped import HAZARDS_BY
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.conformance.run.findings import apply_excuses
+from kubeproof.conformance.run.results.findings import apply_excuses
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,

@@ -12,8 +12,8 @@ from kubeproof.conformance.conform.real_replay.client import JSON, SYSTEM_NAMESP
 from kubeproof.conformance.conform.real_replay.control_plane import ControlPlane, Process
 from kubeproof.conformance.conform.real_replay.coordinated.faults import CandidateProxy, FlakyWebhook
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
-from kubeproof.conformance.run.interruption import defer_signals
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import write_kubeconfig
 from kubeproof.impl.client.coordination import LEASE_CANDIDATES
 from kubeproof.impl.client.requests import LEASES, Object

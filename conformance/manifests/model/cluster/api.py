@@ -18,7 +18,7 @@ from typing import Any
 
 from kubeproof.conformance.manifests.model.state import LONG_AGO, NOW, BudgetStatus, Memo
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, make_ref

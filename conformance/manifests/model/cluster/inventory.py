@@ -20,7 +20,7 @@ from kubeproof.conformance.manifests.model.cluster.workloads import KINDS, Order
 from kubeproof.conformance.manifests.model.state import Memo
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.dumps import find_controller_ref
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import is_awaited, list_steps
 from kubeproof.conformance.systems.kubernetes.inputs.applying.jobs import UID_LABELS

@@ -17,8 +17,8 @@ from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
 from typing import NamedTuple
 
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import quote_value
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, make_ref

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.problem import Missing
-from kubeproof.conformance.run.names import join_nearest
+from kubeproof.conformance.run.settings.names import join_nearest
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import SOURCES, find_references
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 

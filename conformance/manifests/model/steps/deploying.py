@@ -35,7 +35,7 @@ from kubeproof.conformance.manifests.model.steps.reconciling import Pods, Reconc
 from kubeproof.conformance.manifests.model.world.templates import get_template_digest
 from kubeproof.conformance.manifests.model.world.world import World
 from kubeproof.conformance.manifests.outcomes import Write
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import Step
 
 DEPLOYER = "deployer"

@@ -21,7 +21,7 @@ from kubeproof.conformance.manifests.model.state import (
 )
 from kubeproof.conformance.manifests.model.steps.running import KUBELET
 from kubeproof.conformance.manifests.model.world.world import World
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 
 RUNNING = (UNREADY, READY, AVAILABLE)
 

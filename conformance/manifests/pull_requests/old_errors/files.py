@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.pull_requests.old_errors.proposal import Pr
 from kubeproof.conformance.manifests.reading.accepted import FILE
 from kubeproof.conformance.manifests.reading.left_out import refer_to_application
 from kubeproof.conformance.manifests.review.risks import RENDERED
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to

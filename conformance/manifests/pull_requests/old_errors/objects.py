@@ -10,7 +10,7 @@ from kubeproof.conformance.manifests.pull_requests.old_errors.proposal import Pr
 from kubeproof.conformance.manifests.review.fields.accounting import is_read_by_search
 from kubeproof.conformance.manifests.review.releases import VALIDATED
 from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut, expand

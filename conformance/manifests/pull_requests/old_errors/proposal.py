@@ -10,8 +10,8 @@ from kubeproof.conformance.manifests.reading.accepted import Acceptance, advise_
 from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, make_fact
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import record_fault
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.machine import record_fault
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import identify_field
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location

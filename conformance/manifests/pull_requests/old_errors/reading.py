@@ -15,7 +15,7 @@ from kubeproof.conformance.manifests.reading.left_out import describe, refer_to_
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, RENDERED
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.manifests.reading.app_version import AppVersion
 from kubeproof.conformance.manifests.review.risks import NAMES_RESOLVE, Effect, Risk, locate, make_fact
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations
 from kubeproof.conformance.systems.kubernetes.inputs.applying.selectors import (
     Target,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from base64 import b64decode
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
 from kubeproof.conformance.systems.kubernetes.inputs.mending.defects import Defect
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import get_mapping

@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.harness.sandbox.certificates import issue_certificates
 from kubeproof.conformance.operators.harness.sandbox.container import ContainerSpec
 from kubeproof.conformance.operators.installation import strip_ca_bundles
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate, generate_certificate
 from kubeproof.conformance.serve.manifests import apply
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS, create

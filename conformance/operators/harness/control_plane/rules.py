@@ -25,7 +25,7 @@ from kubeproof.conformance.operators.harness.control_plane.scripts import find_d
 from kubeproof.conformance.operators.harness.control_plane.server import derive_object_key
 from kubeproof.conformance.operators.harness.control_plane.wall_clock import WallClock
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write

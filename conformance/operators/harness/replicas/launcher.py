@@ -29,7 +29,7 @@ from kubeproof.conformance.operators.harness.sandbox.volumes import Volumes
 from kubeproof.conformance.operators.harness.surroundings import Stub
 from kubeproof.conformance.operators.harness.timeline.log import Log
 from kubeproof.conformance.operators.harness.timing.lock_step import LockStep
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.serve.credentials import Certificate
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.impl.node.stand_in import StandIn

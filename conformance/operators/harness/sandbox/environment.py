@@ -21,7 +21,7 @@ from kubeproof.conformance.operators.harness.inputs import LOOPBACK, Operator
 from kubeproof.conformance.operators.harness.sandbox.namespaces import SERVICE_ACCOUNT
 from kubeproof.conformance.operators.harness.sandbox.pod import Host, Pod
 from kubeproof.conformance.operators.harness.surroundings import Stub
-from kubeproof.conformance.run.orphans import MARKER
+from kubeproof.conformance.run.process.orphans import MARKER
 from kubeproof.conformance.serve.credentials import NAME, Certificate, write_certificate, write_kubeconfig
 
 PLACEHOLDER = re.compile(r"\{(kubeconfig|port|webhook_port|certificates|replica|configuration)\}")

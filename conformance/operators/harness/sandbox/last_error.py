@@ -11,7 +11,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 SHOWN_MAX = 400
 GO_CRASH = ("panic:", "fatal error:")

@@ -24,7 +24,7 @@ from kubeproof.conformance.operators.harness.sandbox.pod import Host, Pod, conne
 from kubeproof.conformance.operators.harness.sandbox.routes import Target, route_cluster, route_loopback, route_outside
 from kubeproof.conformance.operators.harness.sandbox.stubs import Stubs
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.strategy import Object
 

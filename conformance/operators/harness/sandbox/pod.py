@@ -26,7 +26,7 @@ import psutil
 
 from kubeproof.conformance.operators.harness.sandbox import namespaces
 from kubeproof.conformance.operators.harness.surroundings import Address
-from kubeproof.conformance.run.interruption import defer_signals
+from kubeproof.conformance.run.process.interruption import defer_signals
 
 # From netdevice(7).
 SIOCSIFFLAGS = 0x8914

@@ -24,10 +24,10 @@ from kubeproof.conformance.operators.harness.sandbox.activity import filter_proc
 from kubeproof.conformance.operators.harness.sandbox.environment import Launch
 from kubeproof.conformance.operators.harness.sandbox.last_error import GO_CRASH, find_last_error
 from kubeproof.conformance.operators.harness.sandbox.pod import Host
-from kubeproof.conformance.run.children import Watchdog
-from kubeproof.conformance.run.orphans import MARKER
-from kubeproof.conformance.run.outputs import find_scratch_parent
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.outputs import find_scratch_parent
+from kubeproof.conformance.run.process.children import Watchdog
+from kubeproof.conformance.run.process.orphans import MARKER
+from kubeproof.conformance.run.results.result import InvalidInput
 
 LINE_MAX = 4000
 """Characters of a line of output that are kept."""

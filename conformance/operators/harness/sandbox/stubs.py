@@ -22,8 +22,8 @@ from kubeproof.conformance.operators.harness.sandbox.process import Guard, Proce
 from kubeproof.conformance.operators.harness.sandbox.routes import Target
 from kubeproof.conformance.operators.harness.surroundings import Address, Stub
 from kubeproof.conformance.operators.harness.timeline.log import Log
-from kubeproof.conformance.run.interruption import defer_signals
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.results.result import InvalidInput
 
 START_S = 60
 RETRY_S = 0.01

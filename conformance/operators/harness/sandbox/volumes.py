@@ -19,7 +19,7 @@ from kubeproof.conformance.operators.harness.sandbox.container import ContainerS
 from kubeproof.conformance.operators.harness.sandbox.environment import CERTIFICATES
 from kubeproof.conformance.operators.harness.sandbox.namespaces import SERVICE_ACCOUNT
 from kubeproof.conformance.operators.harness.sandbox.pod import Host, Pod
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 from kubeproof.impl.apiserver.strategy import Object
 

@@ -13,9 +13,9 @@ from kubeproof.conformance.outages.inputs.description import Description
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, Tree, strip_sources
 from kubeproof.conformance.outages.inputs.readers.texts import Field
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, KUBE_PROXY, KUBELET
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.names import is_misspelling
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
+from kubeproof.conformance.run.settings.names import is_misspelling
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 WITHOUT_CHECK = ("single", "lease", "etcd-session")

@@ -55,8 +55,8 @@ from kubeproof.conformance.outages.inputs.readers.talos import KUBE_PRISM
 from kubeproof.conformance.outages.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.outages.inputs.records import ELECTED, ENDPOINT, ETCD, KUBELET, SERVING, Source
 from kubeproof.conformance.outages.inputs.versions import Version, parse_version
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
 from kubeproof.impl.control_plane.cluster import API_SERVER
 
 PROCESSES = (ETCD, *SERVING, KUBELET)

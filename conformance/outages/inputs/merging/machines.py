@@ -11,7 +11,7 @@ from kubeproof.conformance.outages.inputs.readers.addresses import LOCALHOST, is
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, Machine, Value
 from kubeproof.conformance.outages.inputs.readers.texts import Field, reject
 from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, KUBELET, SERVING, Source
-from kubeproof.conformance.run.configuration import reject_key
+from kubeproof.conformance.run.settings.configuration import reject_key
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import NODES_MAX
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

@@ -35,8 +35,8 @@ from kubeproof.conformance.outages.inputs.readers.shapes import IS_ENCRYPTED
 from kubeproof.conformance.outages.inputs.readers.texts import Field, has_variable, is_encrypted
 from kubeproof.conformance.outages.inputs.records import ELECTED, ETCD, Setting, Source
 from kubeproof.conformance.outages.inputs.versions import Version
-from kubeproof.conformance.run.configuration import reject_key
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import reject_key
 from kubeproof.conformance.systems.election.coordinated_time import GATE
 from kubeproof.impl.control_plane.cluster import API_SERVER
 

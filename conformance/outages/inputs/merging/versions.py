@@ -10,7 +10,7 @@ from kubeproof.conformance.outages.inputs.merging.machines import Inventory
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, Tree, Value
 from kubeproof.conformance.outages.inputs.records import SERVING
 from kubeproof.conformance.outages.inputs.versions import UNKNOWN, VERSIONED, Version, list_version_keys, parse_minor
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 
 
 def find_reported_version(facts: Facts) -> Value | None:

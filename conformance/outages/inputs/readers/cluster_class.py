@@ -14,7 +14,7 @@ from kubeproof.conformance.outages.inputs.readers import cluster_api
 from kubeproof.conformance.outages.inputs.readers.facts import Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, nest
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents
 
 CLASS = "ClusterClass"

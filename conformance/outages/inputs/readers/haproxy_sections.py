@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import MALFORMED, Facts,
 from kubeproof.conformance.outages.inputs.readers.haproxy_syntax import is_well_formed
 from kubeproof.conformance.outages.inputs.readers.texts import Text, reject
 from kubeproof.conformance.outages.inputs.records import Setting, Source
-from kubeproof.conformance.run.names import is_misspelling
+from kubeproof.conformance.run.settings.names import is_misspelling
 
 MAX_INHERITED = 500
 """The most settings that a section takes from its defaults, or a server from `default-server`. They are copied for each."""

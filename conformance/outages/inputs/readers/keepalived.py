@@ -29,7 +29,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import (
 )
 from kubeproof.conformance.outages.inputs.readers.texts import LOOP, Text, has_variable, reject
 from kubeproof.conformance.outages.inputs.records import Setting, Source
-from kubeproof.conformance.run.names import is_misspelling
+from kubeproof.conformance.run.settings.names import is_misspelling
 
 SIGN = re.compile(r"^[ \t]*(vrrp_instance|virtual_server)[ \t]+[^\s=:]", re.MULTILINE)
 TOKEN = re.compile(r""""[^"]*"|'[^']*'|[#!].*|[{}]|[^\s{}#]+""")

@@ -24,7 +24,7 @@ from kubeproof.conformance.outages.inputs.readers.facts import (
 from kubeproof.conformance.outages.inputs.readers.shapes import SCALAR, Shape
 from kubeproof.conformance.outages.inputs.readers.texts import Field, has_variable
 from kubeproof.conformance.outages.inputs.records import Setting, Source
-from kubeproof.conformance.run.names import is_misspelling
+from kubeproof.conformance.run.settings.names import is_misspelling
 
 NAME = "kube-vip"
 VARIABLES = {

@@ -14,8 +14,8 @@ from enum import Enum
 
 from kubeproof.conformance.outages.inputs.readers.facts import ENCRYPTED, MALFORMED, Facts
 from kubeproof.conformance.outages.inputs.readers.texts import Field, has_variable
-from kubeproof.conformance.run.invisible import NO_BREAK_SPACE
-from kubeproof.conformance.run.names import is_misspelling
+from kubeproof.conformance.run.settings.invisible import NO_BREAK_SPACE
+from kubeproof.conformance.run.settings.names import is_misspelling
 
 
 class Leaf(Enum):

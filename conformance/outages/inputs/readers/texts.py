@@ -15,7 +15,7 @@ from itertools import accumulate
 from typing import Any
 
 from kubeproof.conformance.outages.inputs.records import Setting, Source
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Key, Origin
 
 WITH_DEFAULT = re.compile(r"\$\{\w+:?[-=]([^${}\n]*)\}")

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.backup.model import labels, properties
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster
 from kubeproof.conformance.systems.backup.model.system import COMPACTIONS, DISCONNECTS, SAVES, WRITES, BackupSystem

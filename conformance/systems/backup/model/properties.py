@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import Local, Property
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.backup.model.state import Client, Cluster
 from kubeproof.conformance.systems.backup.model.system import NOW_MS
 from kubeproof.conformance.systems.store.model.history import Change

@@ -15,8 +15,8 @@ from itertools import product
 from typing import Any
 
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Step, Symmetry, list_budget_names
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.election.model import properties
 from kubeproof.conformance.systems.election.model.candidate import (
     CANCELS,

@@ -10,14 +10,14 @@ from collections.abc import Collection, Iterator, Sequence
 from math import inf
 from typing import cast
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding
-from kubeproof.conformance.run.format import CheckedTrace, Recap, Recording, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recap, Recording, TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.trace import causes, hazards
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace

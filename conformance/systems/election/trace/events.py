@@ -36,7 +36,7 @@ import msgspec
 from msgspec import Meta, Struct
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Header, LineSink, RunReader, write_run
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_takeover_time
 from kubeproof.conformance.systems.election.trace import SYSTEM

@@ -9,10 +9,10 @@ from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.check import TimelineBand, TimelineLane, TimelineMark
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_blocks
+from kubeproof.conformance.run.results.details.check import TimelineBand, TimelineLane, TimelineMark
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.trace.changes import Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import Event, Trace, read_trace
 from kubeproof.conformance.systems.election.trace.timeline import describe_events, format_seconds

@@ -17,8 +17,8 @@ from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.evidence import FailedGuard
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
 from kubeproof.conformance.systems.election.trace.changes import Change, Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import ADMIN, Event, Trace
 from kubeproof.conformance.validation.events import Header, Step

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.systems.election.trace.changes import Change, Effect, list_changes
 from kubeproof.conformance.systems.election.trace.events import Event, Fault, Record, Trace
 from kubeproof.conformance.systems.election.trace.hazards import PROMPT_MS

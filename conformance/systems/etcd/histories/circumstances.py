@@ -10,8 +10,8 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple, cast
 
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.systems.etcd.histories.faults import Fault, find_last_fault
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, rank

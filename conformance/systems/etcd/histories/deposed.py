@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.run.findings import ALL_RELEASES, AnyFinding, Excuse
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, AnyFinding, Excuse
 from kubeproof.conformance.systems.etcd.histories.faults import Pause
 from kubeproof.conformance.systems.etcd.histories.leases import compute_end_ms
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER

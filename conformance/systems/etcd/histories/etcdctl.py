@@ -13,10 +13,10 @@ from collections.abc import Iterator
 
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.ndjson import LineDecoder
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.ndjson import LineDecoder
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, PUT, Answer, Operation, Pair, Request, Value
 from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from kubeproof.conformance.systems.etcd.histories.recording import Recording

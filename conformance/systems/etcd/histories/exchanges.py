@@ -15,7 +15,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
     COMPACTED,

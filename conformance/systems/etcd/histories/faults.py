@@ -6,7 +6,7 @@ from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import shortened
+from kubeproof.conformance.run.text.english import shortened
 
 _NOUNS = {
     "crash": "a kill",

@@ -16,16 +16,16 @@ from collections.abc import Iterable, Sequence
 from itertools import chain, islice
 from typing import cast
 
-from kubeproof.conformance.run.acceptance import is_accepting, select_examples
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import Finding, apply_excuses
-from kubeproof.conformance.run.format import CheckedTrace, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import Finding, apply_excuses
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import is_accepting, select_examples
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable, order
 from kubeproof.conformance.systems.etcd.histories.causality import find_uncertain_keys, list_observations
 from kubeproof.conformance.systems.etcd.histories.circumstances import add_circumstances

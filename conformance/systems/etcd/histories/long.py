@@ -10,12 +10,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from kubeproof.conformance.run.acceptance import is_accepting
-from kubeproof.conformance.run.folders import measure_file
-from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_chunks
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.reading.folders import measure_file
+from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.reading.ndjson import read_chunks
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.etcd.histories.judge import check_guarantees
 from kubeproof.conformance.systems.etcd.histories.operations import Operation
 from kubeproof.conformance.systems.etcd.histories.report import (

@@ -11,7 +11,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.histories.judged import describe_operations
-from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline
 from kubeproof.conformance.systems.etcd.histories.faults import Fault, Pause
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Operation

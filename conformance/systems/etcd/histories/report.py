@@ -21,13 +21,19 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.folders import find_paths
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import BLOCK_BYTES, explain_validation_error, is_regular_file, read_chunks, read_text
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.reading.folders import find_paths
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.ndjson import (
+    BLOCK_BYTES,
+    explain_validation_error,
+    is_regular_file,
+    read_chunks,
+    read_text,
+)
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NEVER, NO_COUNT, NO_VERSION, PUT, Operation, Request
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.timeline import replay_log

@@ -15,15 +15,15 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Incomplete
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event as RunEvent
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories.deadlines import Deadline, Deadlines, Period, find_missed, list_alive
 from kubeproof.conformance.systems.etcd.histories.exchanges import (
     convert_request,

@@ -12,7 +12,7 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_pair
 from kubeproof.conformance.systems.etcd.histories.operations import DELETE, NO_VALUE, NO_VERSION, PUT, Pair, Value
 from kubeproof.conformance.systems.etcd.histories.refusals import Cancellation

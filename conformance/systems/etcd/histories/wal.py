@@ -17,10 +17,10 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.folders import find_paths
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.folders import find_paths
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_request
 from kubeproof.conformance.systems.etcd.histories.operations import Request
 from kubeproof.conformance.systems.store.recorded_responses import recorded

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import MESSAGES, Event, Local, Message, Model, Step, list_budget_names
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.etcd.model import labels, properties
 from kubeproof.conformance.systems.etcd.model.client import ALL, PROPOSALS, READS, Client, ClientComponent, Waiting
 from kubeproof.conformance.systems.etcd.model.member import (

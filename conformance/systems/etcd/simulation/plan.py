@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
+from kubeproof.conformance.run.replay.simulation import choose_faults, read_plan, require_between
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.raft.bugs import KNOWN_BUGS as RAFT_BUGS
 from kubeproof.impl.sim.world import SEED_MAX

@@ -11,14 +11,14 @@ from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from itertools import starmap
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.replay.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.recording import Recording

@@ -11,9 +11,9 @@ from itertools import count
 
 import msgspec
 
-from kubeproof.conformance.run.format import CannotBeJudged, Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Incomplete
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.exchanges import convert_range, convert_request, convert_response
 from kubeproof.conformance.systems.etcd.histories.operations import (
     COMPACTED,

@@ -12,8 +12,8 @@ from itertools import groupby
 from operator import attrgetter, itemgetter
 from typing import Any
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, NEVER, Operation
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, rank
 from kubeproof.conformance.systems.etcd.histories.recording import Recording

@@ -6,12 +6,12 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.run import format as formats
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.folders import find_root, is_folder
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.reading import format as formats
+from kubeproof.conformance.run.reading.folders import find_root, is_folder
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.judge import require_new_store
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.report import read_report

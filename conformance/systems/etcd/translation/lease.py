@@ -17,8 +17,8 @@ from fractions import Fraction
 from operator import attrgetter
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, PUT, Operation
 from kubeproof.conformance.systems.etcd.histories.recording import Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.translation.locks import Taking, find_handovers

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from typing import Any, NoReturn
 from zlib import crc32
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
     FUTURE,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.run.unfinished import PACKAGE
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.systems.kubernetes.corpus.case import Recording
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.formats import NAME
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.format import Checker, Reader
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Checker, Reader
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.formats import make_answers_format
 from kubeproof.impl.release import Release
 

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions import larger_sizes
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions.reductions import REJECTED_MAX
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.fidelity import EXPECTED_PODS, Fidelity

@@ -13,9 +13,9 @@ from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Any, cast
 
 from kubeproof.conformance.explore.system import EndStep, Event, Message, Model, Step, System
-from kubeproof.conformance.run.configuration import convert
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import convert
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.kubernetes.failover_model.checks import limits
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.history import History
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import Properties, list_preventions

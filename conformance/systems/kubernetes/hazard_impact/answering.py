@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Property
-from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause
+from kubeproof.conformance.run.results.details.exploration import HazardAnswer, HazardCause
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.election.takeover import TWO_LEADERS, find_overlap
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import SCHEDULER

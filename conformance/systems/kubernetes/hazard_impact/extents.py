@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.exploration import HazardExtent
+from kubeproof.conformance.run.results.details.exploration import HazardExtent
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.history import count_healthy_pods
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import count_requested_pods, list_unfinished_jobs
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import list_running_containers, select_collection

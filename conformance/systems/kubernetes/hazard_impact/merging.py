@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from math import inf
 
-from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.results.details.exploration import HazardAnswer, HazardCause, HazardRecovery
 
 CauseRank = tuple[int, bool, float, bool, list[int]]
 AnswerRank = tuple[bool, bool, CauseRank]

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Property
-from kubeproof.conformance.run.details.exploration import HazardRecovery
+from kubeproof.conformance.run.results.details.exploration import HazardRecovery
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import KUBELET
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given_plane import GivenPlane
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import (

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.exploration import HazardAnswer, HazardCause, HazardRecovery
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.failures import name_faults
+from kubeproof.conformance.run.results.details.exploration import HazardAnswer, HazardCause, HazardRecovery
+from kubeproof.conformance.run.settings.failures import name_faults
+from kubeproof.conformance.run.text.english import format_count
 
 COPIES = "pod copies"
 NEIGHBOURS = "pods together"

@@ -7,8 +7,8 @@ import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from kubeproof.conformance.run.machine import record_failed_read
-from kubeproof.conformance.run.outputs import is_output
+from kubeproof.conformance.run.disk.outputs import is_output
+from kubeproof.conformance.run.results.machine import record_failed_read
 
 
 def walk_files(path: Path) -> Iterator[Path]:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import fnmatch
 from collections.abc import Iterable, Iterator, Sequence
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.place import Place
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import has_kind, is_modelled

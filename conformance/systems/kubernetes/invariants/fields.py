@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import name_operation
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.schema import Type, type_named

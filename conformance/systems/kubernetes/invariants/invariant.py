@@ -10,9 +10,9 @@ from fnmatch import fnmatchcase
 from functools import lru_cache
 from typing import Any
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import explain_unknown_value, suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value, suggest_similar
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (

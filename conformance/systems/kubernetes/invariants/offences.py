@@ -16,8 +16,8 @@ from itertools import groupby
 from math import nan
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import join_with_and, shortened
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.text.english import join_with_and, shortened
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (
     OBJECT,

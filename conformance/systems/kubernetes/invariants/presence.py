@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.place import Place
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.place import Place
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
 from kubeproof.conformance.systems.kubernetes.objects import fields

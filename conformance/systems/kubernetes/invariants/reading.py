@@ -9,9 +9,9 @@ from typing import Any, Literal
 
 import msgspec
 
-from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
-from kubeproof.conformance.run.names import explain_unknown_key, explain_unknown_value
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import InvalidKey, convert, reject_key
+from kubeproof.conformance.run.settings.names import explain_unknown_key, explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import OLD_OBJECT
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
 from kubeproof.impl.apiserver import label_selectors

@@ -17,8 +17,8 @@ from os.path import abspath, commonpath, curdir, dirname, isdir, normpath, relpa
 from pathlib import PurePath
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.neighbours import LIMITS

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import chain
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS

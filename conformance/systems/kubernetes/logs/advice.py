@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED, SUCCEEDS
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import EARLY_DELETION
 from kubeproof.conformance.systems.kubernetes.objects import uids

@@ -14,15 +14,15 @@ from functools import partial
 from itertools import chain, islice, tee
 from typing import TYPE_CHECKING, NamedTuple
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.format import Announce, CheckedTrace, Recording
-from kubeproof.conformance.run.gaps import Gap
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_ahead
-from kubeproof.conformance.run.progress import restore_progress, show_progress
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unread import get_unread_keys
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.reading.format import Announce, CheckedTrace, Recording
+from kubeproof.conformance.run.reading.ndjson import read_ahead
+from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.gaps import Gap
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.progress import restore_progress, show_progress
 from kubeproof.conformance.systems.kubernetes.logs.absences import find_absences
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSorter

@@ -18,15 +18,15 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from kubeproof.conformance.run.acceptance import select_examples
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, TraceFinding, name_controller
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import join_names, require_known
-from kubeproof.conformance.run.progress import show_progress
+from kubeproof.conformance.run.reading.format import CACHE_LAG, CheckedTrace, TraceFinding, name_controller
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import select_examples
+from kubeproof.conformance.run.settings.names import join_names, require_known
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import has_dry_runs, is_trimmed_request, list_trimmed_parts

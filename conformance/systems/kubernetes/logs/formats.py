@@ -14,10 +14,10 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from kubeproof.conformance.run.format import CheckedTrace, FolderFormat, Link, LogOptions, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import align_to_lines
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, Link, LogOptions, Recording, WholeFormat
+from kubeproof.conformance.run.reading.ndjson import align_to_lines
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.detection import is_snapshot
 

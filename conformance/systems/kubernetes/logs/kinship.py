@@ -15,11 +15,11 @@ from itertools import chain, combinations, islice
 from math import inf
 from pathlib import Path
 
-from kubeproof.conformance.run.folders import find_root, is_folder
-from kubeproof.conformance.run.format import Incomplete, Link, Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import align_to_lines
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.folders import find_root, is_folder
+from kubeproof.conformance.run.reading.format import Incomplete, Link, Recording
+from kubeproof.conformance.run.reading.ndjson import align_to_lines
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Splitter
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind

@@ -19,11 +19,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.format import CheckedTrace
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.logs.advice import add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED, ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure

@@ -12,14 +12,14 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.check import CheckDetails, Incident, LeaseHolder
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
-from kubeproof.conformance.run.english import format_count, shortened
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import CACHE_LAG, CheckedTrace, Recap, TraceFinding, cite_finding, name_profile
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
-from kubeproof.conformance.run.names import JOINED, join_names
+from kubeproof.conformance.run.reading.format import CACHE_LAG, CheckedTrace, Recap, TraceFinding, cite_finding, name_profile
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.check import CheckDetails, Incident, LeaseHolder
+from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard, PropertyViolation
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.settings.names import JOINED, join_names
+from kubeproof.conformance.run.text.english import format_count, shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import FORMER_LEADER, add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding

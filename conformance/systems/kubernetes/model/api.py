@@ -19,7 +19,7 @@ from random import Random
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.programs import Done, Program, Work
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.service_addresses import repair

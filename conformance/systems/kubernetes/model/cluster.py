@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent, View
 from kubeproof.conformance.systems.kubernetes.model.programs import Program
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES, Fixes

@@ -14,8 +14,8 @@ from functools import partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Model, Property, Recoverable
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.api import REPEATED, RESTORES, Api, Got, Opened, Seen, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.cluster import Bugs, Cluster, ClusterProperty
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS

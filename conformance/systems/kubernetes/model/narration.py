@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import unquote
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.model.api import MAINTENANCE, Api, Got, Sent, Stored
 from kubeproof.conformance.systems.kubernetes.model.informers import BREAK, SEE, START
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import After

@@ -1,7 +1,7 @@
 """Finds the credentials in a free text of Kubernetes, for confidential.py.
 
 A message or a configuration file has no fields whose paths would tell what is confidential. But besides the forms of
-run/credentials.py, a container that a program has printed can be recognized, and so can the value of a rejected flag.
+run/text/credentials.py, a container that a program has printed can be recognized, and so can the value of a rejected flag.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 
-from kubeproof.conformance.run.credentials import CREDENTIAL, NAME_END, UNMISTAKABLE, replace_forms
+from kubeproof.conformance.run.text.credentials import CREDENTIAL, NAME_END, UNMISTAKABLE, replace_forms
 
 NAME = re.compile(rf"{NAME_END}$")
 MAY_HAVE_CREDENTIAL = re.compile(r"[ =]|:\D|eyJ")

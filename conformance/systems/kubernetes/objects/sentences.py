@@ -13,7 +13,7 @@ from functools import cache
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import join_with_and, pluralize
+from kubeproof.conformance.run.text.english import join_with_and, pluralize
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values, conceal
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import Object, collection_of

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 
 UNIQUE = "uids_are_unique"
 UNIQUE_SENTENCE = "No two objects have the same uid, whatever their kinds and names."

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import Named, Rejected, TraceFinding
+from kubeproof.conformance.run.reading.format import Named, Rejected, TraceFinding
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import format_compared_value
 
 MODEL = "kubeproof's model of Kubernetes"

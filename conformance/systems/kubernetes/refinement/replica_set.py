@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.system import Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import Reading
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Got, Sent
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
 from kubeproof.conformance.systems.kubernetes.model.programs import Answered, Asked, Notification, Program, Suspended

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.impl.cloud import calls
 
 

@@ -18,8 +18,8 @@ from copy import copy
 from functools import partial
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import join_with_and
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT, Processes, choose_by_priority
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple, cast
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated, Property
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.rules.ownership import pods_leave_namespaces_first
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule

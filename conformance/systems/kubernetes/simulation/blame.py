@@ -11,7 +11,7 @@ from math import inf
 
 import msgspec
 
-from kubeproof.conformance.run.details.simulation import SimulatedEvent
+from kubeproof.conformance.run.results.details.simulation import SimulatedEvent
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, describe_cluster_event, get_event_actor
 

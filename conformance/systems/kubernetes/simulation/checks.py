@@ -19,10 +19,10 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import AnyFinding, Finding, apply_excuses
-from kubeproof.conformance.run.format import TraceFinding, cite_finding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import TraceFinding, cite_finding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding, apply_excuses
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import UNFENCED as RULE_BROKEN_BY_FORMER_LEADER

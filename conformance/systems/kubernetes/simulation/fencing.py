@@ -19,8 +19,8 @@ from collections.abc import Collection, Sequence
 from math import inf
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Finding, Releases
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Finding, Releases
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER

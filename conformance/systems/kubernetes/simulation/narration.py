@@ -10,8 +10,8 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.kubernetes.objects import sentences
 from kubeproof.impl.apiserver.messages import Request, Response
 

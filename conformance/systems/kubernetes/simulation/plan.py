@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.releases import GivenRelease, choose_release
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.simulation import choose_faults, read_plan, require_between
+from kubeproof.conformance.run.replay.simulation import choose_faults, read_plan, require_between
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
+from kubeproof.conformance.run.settings.releases import GivenRelease, choose_release
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.control_plane.cluster import Options
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT

@@ -11,9 +11,9 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.conformance.run import format as format_
-from kubeproof.conformance.run.format import CheckedTrace
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading import format as format_
+from kubeproof.conformance.run.reading.format import CheckedTrace
 from kubeproof.conformance.run.run import Event, Header, LineSink, RunWriter
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.simulation.audit import make_audit_event

@@ -17,9 +17,9 @@ from typing import Any, Protocol
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.run.difference import ReplayMismatch
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.replay.difference import ReplayMismatch
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, LineSink
 from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, NEEDS_VALUES, OMITTED, PLACEHOLDER
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.bodies import decode_trace_body

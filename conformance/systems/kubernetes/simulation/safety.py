@@ -14,7 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise
 from math import inf
 
-from kubeproof.conformance.run.findings import AnyFinding
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.systems.kubernetes.in_process.events import Decoder
 from kubeproof.conformance.systems.kubernetes.in_process.server import OWN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, name

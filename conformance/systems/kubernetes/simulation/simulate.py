@@ -13,17 +13,17 @@ from functools import partial
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.run.collector import pause_collector
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
-from kubeproof.conformance.run.findings import AnyFinding, Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import GivenRelease, choose_release
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.process.collector import pause_collector
+from kubeproof.conformance.run.replay.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import AnyFinding, Finding
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
+from kubeproof.conformance.run.settings.releases import GivenRelease, choose_release
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.systems.kubernetes.simulation import blame, repetition
 from kubeproof.conformance.systems.kubernetes.simulation.broken import NEEDS, PropertyViolated

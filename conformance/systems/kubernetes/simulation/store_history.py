@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import count
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories import operations
 from kubeproof.conformance.systems.etcd.histories.linearizable import check_linearizability
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Answer, Operation, Pair, Result, Step, Value

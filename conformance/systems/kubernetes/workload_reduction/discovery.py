@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields

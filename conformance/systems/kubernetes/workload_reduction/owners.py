@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import CONVERGES
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import (

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.failover_model import model
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import Activity
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions.faults import PAUSE, read_faults

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap
+from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 

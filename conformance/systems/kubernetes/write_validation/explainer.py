@@ -32,7 +32,7 @@ from itertools import islice, pairwise
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.systems.kubernetes.objects.edges import AT_END
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items, uid
 from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_input, is_masked

@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import lru_cache, partial
 from itertools import pairwise
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, WORKLOADS
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Difference, Status
 from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Sequence
 
-from kubeproof.conformance.run.long_values import skip_common_start
+from kubeproof.conformance.run.text.long_values import skip_common_start
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Bound, Deviation
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import matters
 

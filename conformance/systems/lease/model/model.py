@@ -13,8 +13,8 @@ from functools import partial
 from itertools import product
 
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Step
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.election.model.candidate import Write
 from kubeproof.conformance.systems.election.model.labels import RESOURCE_LABELS
 from kubeproof.conformance.systems.election.model.lease import Resource, ResourceComponent

@@ -11,7 +11,7 @@ from bisect import bisect
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.skipped_lines import get_skipped_lines
+from kubeproof.conformance.run.reading.skipped_lines import get_skipped_lines
 from kubeproof.conformance.systems.raft.facts.lines import Crash, Numbered
 from kubeproof.conformance.systems.raft.facts.reader import FactReader, read_unwrapped
 from kubeproof.conformance.systems.raft.trace import properties

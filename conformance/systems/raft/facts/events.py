@@ -11,9 +11,9 @@ from contextlib import suppress
 from itertools import chain, islice
 from typing import Any
 
-from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.raft.facts import lines
 from kubeproof.conformance.systems.raft.facts.reader import FactReader, read_unwrapped

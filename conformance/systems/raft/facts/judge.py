@@ -10,18 +10,18 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.demands import Demand, DemandKind
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CheckedTrace, Recording, stop_at_rejection
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.ndjson import is_regular_file
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import get_skipped_lines
-from kubeproof.conformance.run.unread import UnreadKey, UnreadKeys, get_unread_keys
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording, stop_at_rejection
+from kubeproof.conformance.run.reading.ndjson import is_regular_file
+from kubeproof.conformance.run.reading.skipped_lines import get_skipped_lines
+from kubeproof.conformance.run.reading.unread import UnreadKey, UnreadKeys, get_unread_keys
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.raft.facts import votes
 from kubeproof.conformance.systems.raft.facts.certain import CERTAIN, reopen_with_crashes
 from kubeproof.conformance.systems.raft.facts.cluster import NO_DATA, FactCluster, Unlogged

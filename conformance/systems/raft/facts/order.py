@@ -17,7 +17,7 @@ from itertools import islice
 from math import inf, isnan
 from typing import NamedTuple
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.facts import damage, lines, steps
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, Premature
 from kubeproof.conformance.systems.raft.facts.machines import Clock

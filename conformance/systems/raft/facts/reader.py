@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from itertools import compress
 from typing import Any, cast
 
-from kubeproof.conformance.run.event_lines import extract_events, skip_line
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import list_unwrappings, parse_leading_object
-from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.reading.event_lines import extract_events, skip_line
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.log_lines import list_unwrappings, parse_leading_object
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, read_blocks
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Version
 from kubeproof.conformance.systems.raft.signatures import FACT_SIGNATURE, is_raft_facts_line
 

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import chain, islice
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Numbered, Receive, Send, Stored, list_ids
 from kubeproof.conformance.systems.raft.facts.reader import FactReader
 

@@ -14,13 +14,13 @@ from codecs import BOM_UTF8
 from collections.abc import Callable, Iterator
 from types import TracebackType
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.base import Details
-from kubeproof.conformance.run.details.raft import InteractionDetails
-from kubeproof.conformance.run.files import read_small, write_atomically
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.disk.files import read_small, write_atomically
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.base import Details
+from kubeproof.conformance.run.results.details.raft import InteractionDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.systems.raft.interaction import confchange_suite, quorum_suite
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS, InteractionSuite
 from kubeproof.conformance.systems.raft.interaction.confchange_suite import ConfChangeSuite

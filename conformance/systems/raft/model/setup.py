@@ -10,8 +10,8 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from itertools import combinations
 
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.impl.cluster.bugs import ApplicationBugs
 from kubeproof.impl.raft.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.raft.types import NO_LIMIT, ConfState

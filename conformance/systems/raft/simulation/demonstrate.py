@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.recorder import Recorder

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.systems.raft.simulation.options import find_changed_options
 from kubeproof.conformance.systems.raft.simulation.plan import Plan
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, fields
 from typing import TYPE_CHECKING, Any
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.cluster.settings import Settings
 from kubeproof.impl.raft.types import NO_LIMIT
 from kubeproof.impl.sim.streams import Stream

@@ -12,9 +12,9 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.names import explain_unknown_value
-from kubeproof.conformance.run.ndjson import explain_validation_error
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import explain_validation_error
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS, draw_settings, find_changed_options
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, collect_needed_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS

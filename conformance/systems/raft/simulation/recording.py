@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
 from kubeproof.conformance.systems.raft.trace import RaftChecker, WrongEvent, properties, raft_events
 

@@ -10,10 +10,10 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.replay.simulation import Outcome
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, read_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, Bug

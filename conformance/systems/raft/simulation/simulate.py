@@ -11,14 +11,14 @@ from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.simulation import SimulationDetails
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
+from kubeproof.conformance.run.replay.simulation import Outcome, conclude, run_simulation
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.simulation import SimulationDetails
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import LineSink
-from kubeproof.conformance.run.simulation import Outcome, conclude, run_simulation
-from kubeproof.conformance.run.unmet import add_demands
+from kubeproof.conformance.run.settings.unmet import add_demands
 from kubeproof.conformance.systems.raft.simulation.liveness import LIVENESS, find_recovery_failure
 from kubeproof.conformance.systems.raft.simulation.needs import list_idle
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, build_plan, draw_plan

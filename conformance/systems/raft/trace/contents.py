@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Protocol
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import shortened
 
 
 class Progress(Protocol):

@@ -16,10 +16,10 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.event_lines import skip_line
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.ndjson import LineDecoder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.event_lines import skip_line
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.ndjson import LineDecoder
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.signatures import ETCD_RAFT_SIGNATURE
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.raft_events import Natural

@@ -13,8 +13,8 @@ from heapq import heappop, heappush
 from math import inf, isnan
 from typing import NamedTuple
 
-from kubeproof.conformance.run.format import Incomplete, OpenedTrace, Recording
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete, OpenedTrace, Recording
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.trace.checker import RaftChecker
 from kubeproof.conformance.systems.raft.trace.etcd_raft import EtcdRaftReader
 from kubeproof.conformance.systems.raft.trace.raft_events import Event, Message, Receive, Send

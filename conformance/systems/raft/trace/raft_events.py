@@ -14,7 +14,7 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 Hex = Annotated[str, Meta(pattern="^([0-9a-f][0-9a-f])*$")]

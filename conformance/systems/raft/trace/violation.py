@@ -12,9 +12,9 @@ from typing import NamedTuple
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details import evidence as reported
-from kubeproof.conformance.run.english import LONGEST_TEXT, shortened
-from kubeproof.conformance.run.format import CannotBeJudged, Rejected, TraceFinding
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Rejected, TraceFinding
+from kubeproof.conformance.run.results.details import evidence as reported
+from kubeproof.conformance.run.text.english import LONGEST_TEXT, shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
 from kubeproof.conformance.systems.raft.trace.properties import NO_PANIC, Property
 

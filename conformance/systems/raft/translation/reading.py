@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 from functools import lru_cache
 from itertools import tee
 
-from kubeproof.conformance.run.format import CannotBeJudged, CheckedTrace, Incomplete, Reader, Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged, CheckedTrace, Incomplete, Reader, Recording
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.formats import open_run
 from kubeproof.conformance.systems.raft.trace import RaftChecker
 from kubeproof.conformance.systems.raft.trace import raft_events as events

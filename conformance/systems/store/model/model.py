@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
-from kubeproof.conformance.run.names import require_known
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.store.model import labels, menu, properties
 from kubeproof.conformance.systems.store.model.log import COMPACTIONS, PROPOSALS, LogComponent, Proposed
 from kubeproof.conformance.systems.store.model.member import CRASHES, Entry, Fetch, Member, MemberComponent, ReadIndex

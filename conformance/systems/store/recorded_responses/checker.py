@@ -14,10 +14,10 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.acceptance import is_accepting
-from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import Rejected, TraceFinding
+from kubeproof.conformance.run.reading.format import Rejected, TraceFinding
+from kubeproof.conformance.run.results.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.settings.acceptance import is_accepting
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.conformance.systems.store.recorded_responses.convert import (
     NotBytes,

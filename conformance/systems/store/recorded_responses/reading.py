@@ -19,10 +19,10 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks, split_first_line
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, read_blocks, split_first_line
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.store.recorded_responses.recorded import AnyExchange, Case, FirstLine, Recording, Step
 from kubeproof.impl.store import Version
 

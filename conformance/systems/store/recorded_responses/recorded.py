@@ -36,7 +36,7 @@ from typing import Annotated, Literal
 from msgspec import Meta, Raw, Struct
 from msgspec.json import encode
 
-from kubeproof.conformance.run.credentials import conceal_output
+from kubeproof.conformance.run.text.credentials import conceal_output
 
 Integer = Annotated[int, Meta(ge=-(2**63), le=2**63 - 1)]
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]

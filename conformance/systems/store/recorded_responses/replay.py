@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from typing import TypeGuard
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.store.recorded_responses.convert import (
     NotBytes,
     convert_any_request,

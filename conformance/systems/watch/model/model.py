@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.store.model import labels as store_labels
 from kubeproof.conformance.systems.store.model.log import COMPACTIONS, PROPOSALS, Proposed, Script
 from kubeproof.conformance.systems.store.model.member import CRASHES, Entry, Fetch, Member, MemberComponent

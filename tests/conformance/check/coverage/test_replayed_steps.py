@@ -13,9 +13,9 @@ from kubeproof.conformance.check.coverage.replayed import check_replayed
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.outcome import encode_reference_outcome
 from kubeproof.conformance.nodes.recorded_steps import INIT, Header, Step, digest, take_step
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.model.client import Ask
 from kubeproof.conformance.systems.raft.model.member import CAMPAIGN, Members
 from kubeproof.conformance.systems.raft.model.setup import Setup

@@ -8,7 +8,7 @@ from kubeproof.conformance.check.coverage.claims import FOLDER, list_recorded, l
 from kubeproof.conformance.commands.verify.checks import list_validations
 from kubeproof.conformance.commands.verify.designs import PACKAGE, list_logs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import catalogue
 
 RECORDINGS = sorted(path for path in FOLDER.glob("*/**/*") if path.is_file())

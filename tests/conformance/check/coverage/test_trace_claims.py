@@ -11,10 +11,10 @@ from kubeproof.conformance.check.coverage.claims import FOLDER, Recording, load_
 from kubeproof.conformance.check.coverage.edits import Change, apply_changes
 from kubeproof.conformance.check.coverage.environment import check_environment
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import catalogue
 from kubeproof.models.missed_writes import CAUSES
 

@@ -17,7 +17,7 @@ from kubeproof.conformance.conform.apiserver.shrinking import check_entries, shr
 from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.conform.apiserver.watches import Stream
 from kubeproof.conformance.conform.apiserver.work import Tally, Work
-from kubeproof.conformance.run import decision
+from kubeproof.conformance.run.results import decision
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 
 CONFIG_MAPS = Resource("configmaps", "v1", {"apiVersion": "v1", "kind": "ConfigMap"})

@@ -4,9 +4,9 @@ import pytest
 
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails, LaneStep, ShrunkViolation
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 
 HAZARD = ShrunkViolation("known", "kept", "a write is lost", "A write can be lost.", ["pods"], [], None)
 VIOLATION = ShrunkViolation("kept", "kept", "a write is lost", None, ["pods"], [], None)

@@ -7,7 +7,7 @@ from kubeproof.conformance.conform.apiserver import load, races, reads
 from kubeproof.conformance.conform.apiserver.writes import WRITES
 from kubeproof.conformance.record.kubernetes import cleanup
 from kubeproof.conformance.record.kubernetes.record import EVERYDAY, record
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.conform.apiserver.front import Bug, run_front
 from tests.conformance.serve.server import served
 

@@ -12,9 +12,9 @@ from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import Finding
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.impl.client.requests import create, delete_by_name, merge
 from kubeproof.impl.release import DEFAULT_RELEASE
 from tests.conformance.conform.cluster.checker.recording import Recording, make_trace, start_cluster

@@ -2,8 +2,8 @@
 
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.repeating import repeat_plan
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.impl.release import DEFAULT_RELEASE
 
 

@@ -15,8 +15,8 @@ from kubeproof.conformance.conform.cluster.repeating import repeat_plan
 from kubeproof.conformance.conform.cluster.sandbox import Stopped, UntilStopped
 from kubeproof.conformance.conform.cluster.survey import Survey
 from kubeproof.conformance.operators.properties import CONVERGES
-from kubeproof.conformance.run.decision import Account, decide
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.impl.client.requests import REPLICA_SETS, merge
 from kubeproof.impl.release import DEFAULT_RELEASE
 from tests.conformance.conform.cluster.checker.recording import Recording, check_lines, make_trace, start_cluster

@@ -10,8 +10,8 @@ from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
 from tests.conformance.conform.cluster.test_campaign import make_played
 

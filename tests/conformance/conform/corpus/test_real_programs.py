@@ -11,7 +11,7 @@ from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Delete, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.files import encode_recordings

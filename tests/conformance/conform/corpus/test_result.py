@@ -17,7 +17,7 @@ from kubeproof.conformance.conform.corpus.batches import make_batches
 from kubeproof.conformance.conform.corpus.selection import read_cases
 from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference

@@ -11,12 +11,12 @@ from kubeproof.conformance.check.check import check_file
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.elector.locks import LockFormat
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.acceptance import accept_keys
-from kubeproof.conformance.run.gaps import GapKind
+from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import is_output
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.election.trace.causes import CAUSES
 from kubeproof.conformance.systems.election.trace.checking import GUARANTEES
 from kubeproof.conformance.systems.election.trace.events import Pings, Timers

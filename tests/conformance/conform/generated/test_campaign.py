@@ -19,10 +19,10 @@ from kubeproof.conformance.conform.generated.runner import STEPS, Runner
 from kubeproof.conformance.conform.generated.upstream import format_plan, list_commands
 from kubeproof.conformance.operators.harness.inputs import REFERENCE, Fault
 from kubeproof.conformance.operators.options import Options
-from kubeproof.conformance.run.acceptance import accept_keys
+from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import is_output
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from tests import commands
 from tests.conformance.conform import reference_runs
 from tests.conformance.conform.generated.examples import build_plan

@@ -19,8 +19,8 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.result import run_campaign
 from kubeproof.conformance.operators.tester import Outcome
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.campaign import ComponentDetails
 from tests.conformance.conform.known_flaws.cases_of_hazards import CASES, fail_for_another_object, observe_all, report_an_update
 from tests.conformance.conform.known_flaws.hazard_runs import load_plan, replay
 from tests.conformance.conform.known_flaws.recording import Recording

@@ -25,9 +25,9 @@ from kubeproof.conformance.operators.ledger import Case
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.tester import Outcome
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.impl.release import Release
 from tests.conformance.conform.known_flaws.near_misses_of_bugs import ADDITIONS, NEAR_MISSES
 from tests.conformance.conform.known_flaws.record_known_bugs import EXAMPLES, find_component, make_plan, record

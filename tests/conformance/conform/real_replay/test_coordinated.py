@@ -12,8 +12,8 @@ from kubeproof.conformance.conform.real_replay.coordinated.recipes import RECIPE
 from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
 from kubeproof.conformance.conform.real_replay.replay import RealCluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS
 from tests import commands
 from tests.conformance.conform.real_replay.runs import write_run

@@ -6,7 +6,7 @@ from kubeproof.conformance.conform.real_replay.attempt import find_obstacle
 from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
 from kubeproof.conformance.conform.real_replay.replay import RealCluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.conform.real_replay.runs import find_lines, find_overcommitment, write_run
 
 

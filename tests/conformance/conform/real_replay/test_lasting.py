@@ -7,7 +7,7 @@ from kubeproof.conformance.conform.real_replay.control_plane import require_exec
 from kubeproof.conformance.conform.real_replay.counterexample import read_counterexample
 from kubeproof.conformance.conform.real_replay.lasting import explain_untimed
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.conform.real_replay.runs import find_lines, find_overcommitment, write_run
 from tests.conformance.failover_search.files import (
     describe_plane,

@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.conform.real_replay.control_plane import require_executables
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.impl.release import Behaviour, parse_version
 from tests.conformance.conform.real_replay.runs import bind_one_pod_twice, find_overcommitment, write_run

@@ -8,7 +8,7 @@ import pytest
 from kubeproof.conformance.designs.checker.exchanges import OPERATOR_SENDER, Served, read_run
 from kubeproof.conformance.designs.checker.run import Sender
 from kubeproof.conformance.operators.design import DesignOracle
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.impl.apiserver.messages import Request
 

@@ -15,10 +15,10 @@ import pytest
 
 from kubeproof.conformance.designs.checker.logs import check_against_design
 from kubeproof.conformance.proofs.custom_file import import_declaration
-from kubeproof.conformance.run.decision import decide
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models.typed_store.concrete import Stored
 from kubeproof.models.typed_store.decisions import Actor, Choose, Precondition, Read, Verb
 from kubeproof.models.typed_store.replay import History, Impossible, Move

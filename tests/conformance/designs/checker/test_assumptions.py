@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.designs.checker.assumptions import CHECKS
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.models import typed_store
 from tests.conformance.designs.checker.audit_logs import COLLECTOR, OPERATOR, USER, AuditLog, check_log, merge, own
 from tests.conformance.designs.checker.test_logs import (

@@ -4,7 +4,7 @@ import pytest
 
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.designs.checker.audit_logs import OPERATOR, USER, AuditLog, own, write_log
 from tests.conformance.proofs.test_design_hazards import BACKUPS, HAZARD
 

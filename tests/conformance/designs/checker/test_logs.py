@@ -9,9 +9,9 @@ import pytest
 
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.cli.init import EXAMPLES
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests import commands
 from tests.conformance.designs.checker.audit_logs import (
     COLLECTOR,

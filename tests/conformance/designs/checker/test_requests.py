@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.designs.checker.audit_logs import OPERATOR, USER, AuditLog, check_log, own
 from tests.conformance.designs.checker.test_logs import (
     ADDRESSES,

@@ -19,7 +19,7 @@ from kubeproof.conformance.designs.exploration.system import START, Cause
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.own_design import import_design
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.systems.kubernetes.in_process.driver import Processes

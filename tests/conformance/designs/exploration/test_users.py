@@ -11,7 +11,7 @@ from kubeproof.conformance.designs.exploration.samples import identify, read_sam
 from kubeproof.conformance.designs.exploration.users import Users
 from kubeproof.conformance.proofs.custom_file import import_declaration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 
 HEAD = 'from kubeproof.spec import Design, Name\ndesign = Design("sample")\nText = design.value("Text")\n'

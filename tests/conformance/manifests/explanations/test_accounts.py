@@ -7,8 +7,8 @@ import pytest
 import kubeproof
 from kubeproof.conformance.manifests.checking import check_applications
 from kubeproof.conformance.manifests.settings import Settings
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.workers.executor import WorkerLost
 from tests.conformance.manifests.explanations.shops import HOST, budget, saved, service, workload
 

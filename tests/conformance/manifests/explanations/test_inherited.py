@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.manifests.outcomes import Exploration, Outcome
 from kubeproof.conformance.manifests.planning import explorer
 from kubeproof.conformance.manifests.planning.exploration import explore
-from kubeproof.conformance.run.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.explanations.shops import explored, saved
 from tests.conformance.manifests.reading.test_changing import ports, service, web

@@ -19,7 +19,7 @@ from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.manifests.search.counterexamples import Diverged, walk
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import make_local_executor

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.mechanisms import check, explain, read, ready_when, service
 

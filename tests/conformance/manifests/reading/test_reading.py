@@ -12,7 +12,7 @@ from kubeproof.conformance.manifests.reading.accepted import parse_configured
 from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.manifests.settings import Accept
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.nodes import Nodes
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

@@ -9,8 +9,8 @@ import pytest
 
 from kubeproof.conformance.manifests.review.releases import find_unmodelled, validate_unread
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests

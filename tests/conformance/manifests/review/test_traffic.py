@@ -11,7 +11,7 @@ from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.review.traffic import find_hazards
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.explanations.shops import explored
 from tests.conformance.manifests.mechanisms import cron_job, explain, read, service, violated

@@ -26,9 +26,9 @@ from kubeproof.conformance.nodes.long_runs.trials import _protect_leader
 from kubeproof.conformance.nodes.node import Entry, Event, Observed, Progress, Role
 from kubeproof.conformance.nodes.programs import ETCD, HASHICORP
 from kubeproof.conformance.nodes.protocol import Message, Option, Result
+from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.unfinished import PACKAGE
+from kubeproof.conformance.run.results.result import InvalidInput
 
 Edit = Callable[[Event | Message, Outcome], Outcome]
 

@@ -13,7 +13,7 @@ import kubeproof
 from kubeproof.conformance.nodes.long_runs import campaign, hazards
 from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import node_check, node_searches
 from kubeproof.conformance.scenarios.scenario import load
 from tests.blocks import read_block

@@ -8,8 +8,8 @@ import pytest
 
 from kubeproof import failover_time
 from kubeproof.conformance.outages.bounds.outages import bound_failure
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.election.coordinated_time import analyze_coordinated
 from kubeproof.conformance.systems.election.failover_time import Timing
 from tests.commands import run

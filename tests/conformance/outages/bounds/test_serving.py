@@ -11,7 +11,7 @@ from kubeproof.conformance.outages.bounds.outages import bound_failure
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.bounds.test_bounds import generate_cluster, list_excesses
 from tests.conformance.outages.clusters import BALANCER, KEEPING, change, check, check_spec, format_results, make_zones, read
 from tests.sampling import sample

@@ -12,7 +12,7 @@ from kubeproof.conformance.outages.inputs.periods import find_longest
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.bounds.test_bounds import generate_cluster, generate_story, list_excesses
 from tests.conformance.outages.clusters import MANAGER, check, format_results, make_zones, read
 from tests.sampling import sample

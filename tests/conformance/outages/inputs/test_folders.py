@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.readers.texts import nest
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.inputs.records import ETCD, KUBELET
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.clusters import make_workload
 from tests.conformance.outages.files import K3S, SECRET, ZONES
 

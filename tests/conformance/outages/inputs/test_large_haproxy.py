@@ -7,7 +7,7 @@ from kubeproof.conformance.outages.inputs.readers.haproxy import MAX_CHARACTERS
 from kubeproof.conformance.outages.inputs.readers.haproxy_sections import MAX_INHERITED
 from kubeproof.conformance.outages.inputs.readers.texts import Text
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.outages.files import HAPROXY
 from tests.timing import count_lines
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from tests.conformance.outages import files
 from tests.conformance.outages.clusters import check_spec, format_results, make_workload

@@ -10,7 +10,7 @@ from kubeproof.conformance.outages.inputs.faults import list_steps
 from kubeproof.conformance.outages.inputs.procedures import load_shipped
 from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests import commands
 from tests.conformance.outages.clusters import (
     BALANCER,

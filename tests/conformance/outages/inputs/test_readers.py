@@ -18,7 +18,7 @@ from kubeproof.conformance.outages.inputs.records import ENDPOINT, ETCD, SERVING
 from kubeproof.conformance.outages.result import check_failover
 from kubeproof.conformance.record.etcd.server import find_free_ports, run_etcd_cluster
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.outages import files
 from tests.conformance.outages.clusters import MANAGER, check_spec, make_workload

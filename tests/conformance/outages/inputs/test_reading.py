@@ -8,9 +8,9 @@ import pytest
 from kubeproof.conformance.outages.inputs.description import Description
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.result import check_failover
-from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.configuration import convert
 from tests.conformance.outages.clusters import MANAGER, SCHEDULER, read
 
 KUBEADM = {"apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "controlPlaneEndpoint": "api:6443"}

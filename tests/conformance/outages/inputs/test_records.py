@@ -10,7 +10,7 @@ from kubeproof.conformance.outages.bounds.outages import bound_failure
 from kubeproof.conformance.outages.inputs.records import ETCD, Health, Timers, point_to
 from kubeproof.conformance.outages.result import Checker, check_failover
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.election.failover_time import Timing
 from kubeproof.impl.control_plane.cluster import API_SERVER
 from tests.conformance.outages.clusters import (

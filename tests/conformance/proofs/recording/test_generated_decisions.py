@@ -12,7 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from kubeproof.conformance.proofs.custom_file import import_declaration
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.typed_store.concrete import Stored, evaluate
 from kubeproof.models.typed_store.decisions import Guard
 

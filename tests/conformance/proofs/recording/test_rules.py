@@ -9,7 +9,7 @@ from kubeproof.conformance.proofs.custom import prove_file
 from kubeproof.conformance.proofs.custom_file import import_declaration
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models.typed_store.terms import describe
 
 HEAD = """import collections, contextlib, dataclasses, datetime, enum, functools, itertools, json, logging, operator, os

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model import labels

@@ -9,8 +9,8 @@ from kubeproof.conformance.commands.explore.inputs import UserInputs, explore_in
 from kubeproof.conformance.explore.system import Event
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.coordinated_election.model import SYSTEM, model
 from kubeproof.conformance.systems.coordinated_election.properties import HAZARDS

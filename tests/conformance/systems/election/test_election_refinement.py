@@ -15,7 +15,7 @@ import pytest
 
 from kubeproof.conformance.explore.system import Event, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import find_ghost_guards
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.election.model.candidate import PAUSES, TICK, WRITE, Candidate, Write

@@ -10,8 +10,8 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.election import model as election

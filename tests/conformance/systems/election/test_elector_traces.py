@@ -8,9 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubeproof.conformance.check.check import check_file
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import Arguments, Event, Options, Record, Timers, Trace, write_trace
 from kubeproof.conformance.systems.election.trace.steps import find_rejections

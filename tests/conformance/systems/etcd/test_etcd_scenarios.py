@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import BUGS, FULL, QUICK, list_shipped, load
 from kubeproof.conformance.systems.etcd import model as etcd
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS

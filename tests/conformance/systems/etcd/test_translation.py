@@ -8,9 +8,9 @@ import pytest
 from benchmarks.etcd_edits import judge_edits
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.translation.locks import find_handovers
 from tests.commands import run

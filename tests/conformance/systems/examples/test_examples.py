@@ -11,7 +11,7 @@ from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Model, Network, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
-from kubeproof.conformance.run.story import number_steps
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.systems.examples import register, two_phase_commit
 from tests.timing import expire_after

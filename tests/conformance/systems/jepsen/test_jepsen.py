@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.jepsen.check import ISOLATION
 
 LOG = """INFO  jepsen.util - 0\t:invoke\t:write\t1

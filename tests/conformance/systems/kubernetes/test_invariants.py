@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.offences import View, find_offences
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -4,7 +4,7 @@ from itertools import product
 
 import pytest
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import READABLE, read_invariants
 from kubeproof.conformance.systems.kubernetes.invariants.static import assess
 from tests.conformance.manifests import builders as b

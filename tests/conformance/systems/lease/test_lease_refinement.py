@@ -11,7 +11,7 @@ import pytest
 
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.refine import refine
 from kubeproof.conformance.systems.lease import model as lease
 from kubeproof.conformance.systems.lease.model import LeaseSystem

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped, load
 from kubeproof.conformance.systems.election.model.labels import RESOURCE_LABELS
 from kubeproof.conformance.systems.lease import model as lease

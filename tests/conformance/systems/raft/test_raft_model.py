@@ -12,7 +12,7 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.plain import generate_successors, make_initial_state
 from kubeproof.conformance.explore.system import Action, Event, Local, Model, Property
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft import model as raft
 from kubeproof.conformance.systems.raft.model.client import Client
 from kubeproof.conformance.systems.raft.model.member import Members

@@ -14,8 +14,8 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step, Transition
 from kubeproof.conformance.refinement.judge import find_ghost_guards
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import NOT_REFINED, How, explore
 from kubeproof.conformance.scenarios.refine import Refinement, refine
 from kubeproof.conformance.scenarios.scenario import list_shipped, load

@@ -13,8 +13,8 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.opening import list_amounts
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.recorded import TESTDATA
 
 GIVEN = TESTDATA / "etcd"

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.store.recorded_responses import journal
 from tests.conformance.systems.store.test_check_answers import COMPACTED, head, ok
 

@@ -13,8 +13,8 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.store.test_check_answers import GIVEN, Line, ok
 
 Change = Callable[[list[Line]], object]

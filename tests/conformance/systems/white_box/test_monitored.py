@@ -10,7 +10,7 @@ import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.systems.white_box.model import SUBJECTS

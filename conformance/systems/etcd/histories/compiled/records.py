@@ -14,7 +14,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.compiling import Compiler
+from kubeproof.conformance.run.disk.compiling import Compiler
 from kubeproof.conformance.systems.etcd.histories import operations, records, watching
 from kubeproof.conformance.systems.etcd.histories.records.fields import assign_slots
 

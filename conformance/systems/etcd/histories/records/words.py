@@ -14,7 +14,7 @@ from llvmlite import ir
 from numba import types
 from numba.extending import intrinsic
 
-from kubeproof.conformance.run.compiling import Compiler
+from kubeproof.conformance.run.disk.compiling import Compiler
 
 MARGIN = 32
 

@@ -19,8 +19,8 @@ from typing import Any, NamedTuple, cast
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.failures import SEARCH, find_id
-from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.run.settings.failures import SEARCH, find_id
+from kubeproof.conformance.run.settings.names import require_known
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.batches import split_batches
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import share
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import MANAGER, SCHEDULER, Lost, Sync, Task

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.states.roster import Action, Change, Machine, Roster
 from kubeproof.conformance.systems.kubernetes.failover_model.states.state import State
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from msgspec import Struct
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions import classes, larger_sizes, shortcuts, urgency
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions.reductions import REJECTED_MAX
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import batches, scopes

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from functools import cache
 
 from kubeproof.conformance.explore.system import Label
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.controllers import OWNERS
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.server import rebuild_request
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import KUBELET, NO_RESPONSE, SCHEDULER, Task

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Narrated
-from kubeproof.conformance.run.english import format_count, join_with_and
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.failover_model.checks import work_queue
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.history import BUDGET_EXCEEDED, count_healthy_pods
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.controllers import (

@@ -13,9 +13,9 @@ from contextlib import suppress
 from copy import deepcopy
 from random import Random
 
-from kubeproof.conformance.run.names import join_nearest
-from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import join_nearest
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WEBHOOKS, Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, parse_field_path

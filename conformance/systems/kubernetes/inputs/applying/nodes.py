@@ -14,8 +14,8 @@ from itertools import zip_longest
 from math import ceil
 from typing import NamedTuple
 
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.replicas import find_autoscalers
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import BY_RESOURCE

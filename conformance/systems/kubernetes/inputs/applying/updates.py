@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from kubeproof.conformance.run.english import format_count, join_with_and
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import format_count, join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import (

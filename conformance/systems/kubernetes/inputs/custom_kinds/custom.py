@@ -16,8 +16,8 @@ from typing import Any, NamedTuple, TypedDict
 
 import msgspec
 
-from kubeproof.conformance.run.failures import MANIFESTS, find_id
-from kubeproof.conformance.run.releases import ReleaseChoice
+from kubeproof.conformance.run.settings.failures import MANIFESTS, find_id
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import ORDERING, read_annotations
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.descriptions import Description, read_shipped
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.expressions import NotEvaluable, evaluate, fill, is_true

@@ -14,7 +14,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from kubeproof.conformance.run.configuration import convert
+from kubeproof.conformance.run.settings.configuration import convert
 
 GroupKind = Annotated[
     str, msgspec.Meta(pattern=r"^[A-Z]\w*\.[a-z0-9.-]+$", description="KIND.GROUP, such as Rollout.argoproj.io")

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import versions
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import find_unknown_fields, parse_field_path, walk
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods

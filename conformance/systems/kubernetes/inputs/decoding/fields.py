@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.names import suggest_similar
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import Lifetime, find_lifetime
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Key
 from kubeproof.impl.apiserver.schema import Type, type_of

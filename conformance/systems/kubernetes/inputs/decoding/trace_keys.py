@@ -1,7 +1,7 @@
 """Finds the keys in the objects of a trace that the API does not have, such as `node_name` for `nodeName`.
 
 An API server drops unknown fields, but a trace that another program has written keeps them, and the rules would take the right
-field for omitted. The keys become warnings of the running check (run/unread.py).
+field for omitted. The keys become warnings of the running check (run/reading/unread.py).
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from functools import cache
 from string import ascii_uppercase
 from typing import Any
 
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.objects.masks import is_masked
 from kubeproof.impl.apiserver.schema.types import NEVER_STORED, Type, type_named, type_of

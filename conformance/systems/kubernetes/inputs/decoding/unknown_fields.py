@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.run.releases import ReleaseChoice, choose_release
+from kubeproof.conformance.run.settings.releases import ReleaseChoice, choose_release
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import Unknown, find_unknown_fields
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.reported_versions import list_reported_versions
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import InvalidField, Manifest

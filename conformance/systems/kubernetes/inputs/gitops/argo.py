@@ -24,8 +24,8 @@ import msgspec
 from msgspec import Struct
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_words
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files

@@ -17,9 +17,9 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.disk.outputs import is_output, list_below
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import is_output, list_below
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.kept_builds import describe_chart, describe_overlay, read_once
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kubeproof.conformance.run.english import join_with_and
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import refer_to
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import Manifest, get_mapping, list_mappings, list_texts

@@ -31,8 +31,8 @@ from typing import Literal
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_made_secrets
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK

@@ -19,9 +19,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.releases import DEFAULT_CHOICE, ReleaseChoice
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import DEFAULT_CHOICE, ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import DECISIVE
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files

@@ -18,7 +18,7 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.argo import enter_source
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, decode_spec, refer_to

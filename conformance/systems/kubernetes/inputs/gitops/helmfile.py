@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build, Repository
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_conflicts import find_conflicts

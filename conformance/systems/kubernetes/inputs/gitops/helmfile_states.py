@@ -17,8 +17,8 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Repository
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.helmfile_refusals import check_fields, make_refusal

@@ -13,9 +13,9 @@ from contextlib import suppress
 from fnmatch import translate
 from pathlib import Path
 
+from kubeproof.conformance.run.disk.outputs import is_output, list_below
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.outputs import is_output, list_below
+from kubeproof.conformance.run.reading.ndjson import read_text
 
 FILE = ".sourceignore"
 OF_GIT = (".git", ".gitignore", ".gitmodules", ".gitattributes")

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Document, Key, Location, Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import SUFFIXES, Manifest, get_mapping

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.builds import Build
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import has_version, list_chart_folders
 from kubeproof.conformance.systems.kubernetes.inputs.repository.applications import Application

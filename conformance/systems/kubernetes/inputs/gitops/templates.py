@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.gitops.simple_templates import evaluate_simple
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unevaluated
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_documents

@@ -17,9 +17,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.disk.outputs import may_be_committed
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import may_be_committed
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import read_mappings
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json

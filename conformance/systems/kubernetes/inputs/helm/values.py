@@ -17,7 +17,7 @@ from io import BytesIO
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.digests import walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.helm.chart_copies import ACTION
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, list_mappings, list_texts

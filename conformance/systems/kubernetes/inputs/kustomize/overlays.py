@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable, report_failed_download
 from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import (
     REMOTE,

@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 from zlib import crc32
 
-from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying import admission
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field, identify_field, list_types

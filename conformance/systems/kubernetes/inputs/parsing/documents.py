@@ -20,11 +20,11 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import LONGEST_TEXT, shortened
-from kubeproof.conformance.run.invisible import NO_BREAK_SPACE, REPLACE_IT, find_no_break_space
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import measure_nesting, read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import measure_nesting, read_text
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.invisible import NO_BREAK_SPACE, REPLACE_IT, find_no_break_space
+from kubeproof.conformance.run.text.english import LONGEST_TEXT, shortened
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.helm_output import strip_helm_output
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_documents
 

@@ -15,10 +15,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import LONGEST_TEXT
+from kubeproof.conformance.run.disk.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import LONGEST_TEXT
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import (
     Document,
     Key,

@@ -15,7 +15,7 @@ from typing import Any
 
 import yaml
 
-from kubeproof.conformance.run.invisible import find_control_character
+from kubeproof.conformance.run.settings.invisible import find_control_character
 
 ALIASED_MAX = 10_000_000
 """Characters of JSON that aliases may stand for. By aliases of aliases, a few hundred bytes can stand for any amount."""

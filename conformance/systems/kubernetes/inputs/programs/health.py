@@ -13,9 +13,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import FIXES, MORE_MEMORY, MachineFault, explain_exception, find_system_fix
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.results.machine import FIXES, MORE_MEMORY, MachineFault, explain_exception, find_system_fix
 from kubeproof.conformance.systems.kubernetes.inputs.programs.running import FailedRun, run_offline, shorten_complaint
 
 OBJECT = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: trivial}\ndata:\n  text: |" + "\n    a line of text" * 2**13

@@ -15,8 +15,8 @@ from pathlib import Path
 from subprocess import DEVNULL, PIPE, TimeoutExpired
 from typing import NamedTuple
 
-from kubeproof.conformance.run.children import start_command
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
+from kubeproof.conformance.run.process.children import start_command
 
 NAMESPACE_OPTIONS = (("--net",), ("--net", "--map-current-user", "--keep-caps"))
 """The first is for root, who would lose access to the files of others in a user namespace."""

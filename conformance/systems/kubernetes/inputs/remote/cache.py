@@ -22,8 +22,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
-from kubeproof.conformance.run.machine import explain_exception
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
+from kubeproof.conformance.run.results.machine import explain_exception
 from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError
 
 FIXED = re.compile(r"[0-9a-f]{40}|.*sha256:[0-9a-f]{64}")
@@ -60,7 +60,7 @@ class Download(NamedTuple):
 
 def locate_downloads() -> Path:
     """Return the folder of all downloads."""
-    from kubeproof.conformance.run.cache import locate_cache_folder  # platformdirs is slow to import.
+    from kubeproof.conformance.run.disk.cache import locate_cache_folder  # platformdirs is slow to import.
 
     return Path(os.path.realpath(locate_cache_folder())) / FOLDER
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from pathlib import Path
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.programs import Program, Route
 from kubeproof.conformance.systems.kubernetes.inputs.remote.transfer import DownloadError, Transfer

@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address, hide_credentials, parse_address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import choose_version
 from kubeproof.conformance.systems.kubernetes.inputs.remote.programs import Program, ProgramError, Route

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.helm_settings import locate_docker_logins, locate_logins
 from kubeproof.conformance.systems.kubernetes.inputs.remote.programs import Program, Route

@@ -13,9 +13,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.children import start_command
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import find_system_fix
+from kubeproof.conformance.run.process.children import start_command
+from kubeproof.conformance.run.results.machine import find_system_fix
 from kubeproof.conformance.systems.kubernetes.inputs.programs.health import TOOLS, try_program
 from kubeproof.conformance.systems.kubernetes.inputs.programs.isolation import UNREACHED_URL, make_proxy_variables, probe_program
 from kubeproof.conformance.systems.kubernetes.inputs.remote import listeners

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address
 from kubeproof.conformance.systems.kubernetes.inputs.remote.archives import compute_digest, unpack
 from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import EXACT, NUMBERS, choose_version

@@ -11,8 +11,8 @@ import re
 import time
 from collections.abc import Iterable, Sequence
 
-from kubeproof.conformance.run.details.manifests import Enforcement
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.manifests import Enforcement
 from kubeproof.conformance.systems.kubernetes.inputs.remote.addresses import Address, parse_address
 
 SECONDS_MAX = 120

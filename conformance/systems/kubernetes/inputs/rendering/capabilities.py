@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import record_fault
-from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.machine import record_fault
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.field_history import has_kind
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.versions import list_former_kinds
 from kubeproof.conformance.systems.kubernetes.inputs.helm.chart_copies import ACTION, read_files

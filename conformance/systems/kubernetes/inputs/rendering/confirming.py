@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import MachineFault, record_fault
+from kubeproof.conformance.run.results.machine import MachineFault, record_fault
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Incomplete
 from kubeproof.conformance.systems.kubernetes.inputs.programs.health import explain_abort, explain_signal, try_program
 from kubeproof.conformance.systems.kubernetes.inputs.programs.running import FailedRun, shorten_complaint

@@ -1,4 +1,4 @@
-"""Keeps the output of Helm and kustomize in the cache (run/kept.py), so that only what a change reaches is rendered again.
+"""Keeps the output of Helm and kustomize in the cache (run/disk/kept.py), so that only what a change reaches is rendered again.
 
 The output may have Secrets, and CI may share its cache. So an entry is masked with a stream of bytes that derives from all its
 inputs: only someone who could render it can read it.
@@ -11,7 +11,7 @@ import zlib
 from collections.abc import Callable
 from hashlib import shake_256
 
-from kubeproof.conformance.run.kept import Entry, is_on
+from kubeproof.conformance.run.disk.kept import Entry, is_on
 
 PARTS = ("conformance/systems/kubernetes/inputs",)
 SALT_BYTES = 16

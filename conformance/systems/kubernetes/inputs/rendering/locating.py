@@ -14,7 +14,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location, Origin
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import CHART, Manifest, read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.remote.cache import is_download

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from functools import cached_property
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
+from kubeproof.conformance.run.reading.ndjson import read_text
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import Assignment
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.rendering import Chart
 

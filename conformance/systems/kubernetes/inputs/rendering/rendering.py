@@ -19,10 +19,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import MachineFault
-from kubeproof.conformance.run.outputs import make_scratch_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.machine import MachineFault
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, has_outputs, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.helm import assignments
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import Assignment

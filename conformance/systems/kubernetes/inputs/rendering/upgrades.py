@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import read_annotations, read_words
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import HOOK
 from kubeproof.conformance.systems.kubernetes.inputs.helm.chart_copies import read_chart_files

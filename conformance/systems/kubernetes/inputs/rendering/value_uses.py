@@ -13,9 +13,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.run.disk.outputs import make_scratch_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.names import is_misspelling, suggest_similar
-from kubeproof.conformance.run.outputs import make_scratch_folder
+from kubeproof.conformance.run.settings.names import is_misspelling, suggest_similar
 from kubeproof.conformance.systems.kubernetes.inputs.helm.assignments import SET, Assignment
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore, complete_chart
 from kubeproof.conformance.systems.kubernetes.inputs.helm.values import Key, Mentions, read_mentions

@@ -18,12 +18,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.run.disk.outputs import is_output, walk_input_folders
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import record_failed_read
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.outputs import is_output, walk_input_folders
-from kubeproof.conformance.run.releases import ReleaseChoice
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.machine import record_failed_read
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.releases import ReleaseChoice
 from kubeproof.conformance.systems.kubernetes.inputs.applying.deployers import Deployer, Refusal
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.ownership import BUILT_IN, has_pods
 from kubeproof.conformance.systems.kubernetes.inputs.helm.blanks import fill_blanks

@@ -19,11 +19,11 @@ from contextlib import chdir, contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.disk.outputs import is_output, is_scratch, list_below, make_scratch_folder
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.machine import MachineFault
-from kubeproof.conformance.run.outputs import is_output, is_scratch, list_below, make_scratch_folder
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.machine import MachineFault
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.digests import digest_files, walk_files
 from kubeproof.conformance.systems.kubernetes.inputs.programs.running import FailedRun, run_program, shorten_complaint
 from kubeproof.conformance.systems.kubernetes.inputs.rendering.confirming import blame_program, confirm_run, report_fault

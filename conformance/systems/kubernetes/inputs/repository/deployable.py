@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import walk
 from kubeproof.conformance.systems.kubernetes.inputs.helm.chart_copies import read_chart_files
 from kubeproof.conformance.systems.kubernetes.inputs.kustomize.kustomizations import find_kustomization, read_parts

@@ -10,14 +10,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from pathlib import Path
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.folders import is_folder
-from kubeproof.conformance.run.format import CheckedTrace, Recording
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.folders import is_folder
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording
+from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Content, Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER

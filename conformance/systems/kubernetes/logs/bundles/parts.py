@@ -11,11 +11,11 @@ from functools import partial
 from itertools import dropwhile, islice
 from pathlib import Path
 
-from kubeproof.conformance.run.archives import OPEN_ARCHIVES, get_archive
-from kubeproof.conformance.run.folders import find_paths, find_root, list_files, measure_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import SeveralFiles, count_newlines, read_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.archives import OPEN_ARCHIVES, get_archive
+from kubeproof.conformance.run.reading.folders import find_paths, find_root, list_files, measure_file
+from kubeproof.conformance.run.reading.ndjson import SeveralFiles, count_newlines, read_chunks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import Section, SplitText, has_sections
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import has_entries
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_audit_event, starts_with_events

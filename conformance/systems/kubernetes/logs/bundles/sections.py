@@ -12,9 +12,9 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from kubeproof.conformance.run.archives import MAX_BYTES
-from kubeproof.conformance.run.ndjson import BLOCK_BYTES, count_newlines
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.archives import MAX_BYTES
+from kubeproof.conformance.run.reading.ndjson import BLOCK_BYTES, count_newlines
+from kubeproof.conformance.run.results.result import InvalidInput
 
 _TITLE_BYTES = 1024
 """A prompt or a warning may precede the first section."""

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.long_values import skip_common_start
+from kubeproof.conformance.run.text.long_values import skip_common_start
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object

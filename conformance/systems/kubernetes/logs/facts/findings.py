@@ -11,8 +11,8 @@ from collections.abc import Callable, Collection, Hashable, Sequence
 from itertools import count
 from typing import NamedTuple, Protocol
 
-from kubeproof.conformance.run.acceptance import is_accepting, make_key
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 

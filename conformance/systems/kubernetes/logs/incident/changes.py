@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import structs
 
-from kubeproof.conformance.run.details.check import Incident, IncidentOutage, StatePeriod
+from kubeproof.conformance.run.results.details.check import Incident, IncidentOutage, StatePeriod
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import (
     LASTING_S,

@@ -14,10 +14,10 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import Raw, Struct
 
-from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file, read_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_chunks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Place
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.matches import find_matching_lines

@@ -12,7 +12,7 @@ from math import inf
 from operator import attrgetter
 from typing import NamedTuple
 
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, QUIET_S, Period, Status, Subject

@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.details.check import Incident, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, name_kind
 from kubeproof.conformance.systems.kubernetes.logs.incident.events import (
     Event,

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, pairwise
 from operator import attrgetter
 
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, SERVER_RENEWAL_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context

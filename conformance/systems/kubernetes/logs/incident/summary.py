@@ -10,8 +10,8 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from pathlib import PurePath
 
-from kubeproof.conformance.run.details.check import Incident, StatePeriod, TimelineMark
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.results.details.check import Incident, StatePeriod, TimelineMark
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, PROCESSES, QUIET_S, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Severity
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, classify_error, rate_error

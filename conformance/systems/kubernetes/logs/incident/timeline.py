@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.check import Incident, TimelineBand, TimelineLane, TimelineMark
+from kubeproof.conformance.run.results.details.check import Incident, TimelineBand, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_time_span
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import Depth, rate_error

@@ -22,7 +22,7 @@ from zlib import crc32
 import msgspec
 from msgspec import Raw, field
 
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
     NO_BODY,

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import Preconditions
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Request, Sighting

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context

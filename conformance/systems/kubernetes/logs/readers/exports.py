@@ -16,9 +16,9 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.ndjson import MAX_LINE_BYTES
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gke_entry
 
 CONTAINERS = frozenset({"events", "logEvents", "records", "items", "entries", "results", "value"})

@@ -15,11 +15,11 @@ from typing import Any, NamedTuple, Protocol
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.run.event_lines import Sieve, find_wrapped_event
-from kubeproof.conformance.run.log_lines import decode_object, list_unwrappings
-from kubeproof.conformance.run.ndjson import LineDecoder
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.event_lines import Sieve, find_wrapped_event
+from kubeproof.conformance.run.reading.log_lines import decode_object, list_unwrappings
+from kubeproof.conformance.run.reading.ndjson import LineDecoder
+from kubeproof.conformance.run.reading.signatures import Signature
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
 

@@ -15,9 +15,9 @@ from itertools import chain
 from math import inf
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange, Malformed, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import Extent, ExternalSorter, Spill

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.ndjson import BLOCK_BYTES
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.ndjson import BLOCK_BYTES
+from kubeproof.conformance.run.results.result import InvalidInput
 
 PIECE_BYTES = 8 << 20
 """It is not above MAX_LINE_BYTES, so that no range has a line that is too long."""

@@ -13,8 +13,8 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.unread import Shape, are_unread_keys_collected, get_unread_keys
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.unread import Shape, are_unread_keys_collected, get_unread_keys
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import Outlines, Where, note_stored, note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, Kind, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader

@@ -18,14 +18,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.log_lines import Unwrap, list_unwrappings
-from kubeproof.conformance.run.ndjson import align_to_lines, count_newlines
-from kubeproof.conformance.run.progress import show_progress
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
-from kubeproof.conformance.run.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.log_lines import Unwrap, list_unwrappings
+from kubeproof.conformance.run.reading.ndjson import align_to_lines, count_newlines
+from kubeproof.conformance.run.reading.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
+from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import recognize_export
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, SortedFacts

@@ -16,7 +16,7 @@ from itertools import accumulate, chain
 from math import inf
 from operator import sub
 
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context

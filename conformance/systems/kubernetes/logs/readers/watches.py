@@ -32,9 +32,9 @@ from typing import Any, Literal
 import msgspec
 from msgspec import Raw, field
 
-from kubeproof.conformance.run.event_lines import find_wrapped_event
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.reading.event_lines import find_wrapped_event
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Request, Scope, Sighting, Start

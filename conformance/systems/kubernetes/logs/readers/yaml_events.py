@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 
-from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES, count_newlines
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import MAX_LINE_BYTES, count_newlines
+from kubeproof.conformance.run.results.result import InvalidInput
 
 _FIRST_KEY = re.compile(rb"(?:(?:---|#[^\r\n]*)?\r?\n)*(?:- )?\w+:\s")
 _ID = re.compile(rb"^[ -]{0,4}auditID: ", re.MULTILINE)

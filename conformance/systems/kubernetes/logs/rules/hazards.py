@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.findings import ALL_RELEASES, Excuse, Releases, apply_excuses
+from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Releases, apply_excuses
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import LogFinding

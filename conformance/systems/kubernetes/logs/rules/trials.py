@@ -11,10 +11,10 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.credentials import conceal_output
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.features import Consequence
-from kubeproof.conformance.run.findings import Finding
+from kubeproof.conformance.run.results.features import Consequence
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE, ObjectName, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object, parse_resource_version
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SPARES_OLD_ETCD, SUCCEEDS

@@ -18,7 +18,7 @@ from itertools import chain
 from math import inf
 from typing import NamedTuple
 
-from kubeproof.conformance.run.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.alterations import align_snapshots

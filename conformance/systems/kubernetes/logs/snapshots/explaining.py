@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from kubeproof.conformance.run.english import shortened
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.baseline import Baseline
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import WriteAccount
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Settings

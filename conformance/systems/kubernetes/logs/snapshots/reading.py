@@ -13,10 +13,10 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import join_chunks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.reading.ndjson import join_chunks
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import Outlines, note_stored
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed, read_documents
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_dumps import UnusualYaml, parse_dump

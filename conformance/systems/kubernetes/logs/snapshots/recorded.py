@@ -8,7 +8,7 @@ from itertools import chain
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.run.format import Recording
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
     LIST,
     NO_STREAM,

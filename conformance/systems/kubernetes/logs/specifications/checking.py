@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 
-from kubeproof.conformance.run.format import CheckedTrace, LogOptions, Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import CheckedTrace, LogOptions, Recording
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker

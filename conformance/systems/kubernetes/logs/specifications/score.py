@@ -7,14 +7,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.refinement.judge import NotAllowed
-from kubeproof.conformance.run.acceptance import is_accepting
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails, SpecificationCounts
-from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard
-from kubeproof.conformance.run.english import format_count, shortened
-from kubeproof.conformance.run.findings import Excuse
-from kubeproof.conformance.run.format import CheckedTrace, Claim, Recap, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.reading.format import CheckedTrace, Claim, Recap, TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails, SpecificationCounts
+from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard
+from kubeproof.conformance.run.results.findings import Excuse
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import is_accepting
+from kubeproof.conformance.run.text.english import format_count, shortened
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, ObjectName
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources

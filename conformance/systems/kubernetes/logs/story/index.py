@@ -13,10 +13,10 @@ from typing import IO, NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.skipped_lines import NOT_JSON, UnreadLine, get_skipped_lines
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Malformed
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import STORED_SUBRESOURCES
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams

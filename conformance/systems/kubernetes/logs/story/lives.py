@@ -8,7 +8,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.details.story import StepAction, StepOutcome
+from kubeproof.conformance.run.results.details.story import StepAction, StepOutcome
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
 from kubeproof.conformance.systems.kubernetes.logs.story.index import WriteIndex
 from kubeproof.conformance.systems.kubernetes.logs.story.names import WantedObject

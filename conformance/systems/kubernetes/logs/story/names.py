@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from difflib import get_close_matches
 from typing import NamedTuple
 
-from kubeproof.conformance.run.names import join_names
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.story.requests import ObjectName
 from kubeproof.conformance.systems.kubernetes.objects.fields import qualify_resource
 from kubeproof.impl.apiserver.registry.kinds import KINDS

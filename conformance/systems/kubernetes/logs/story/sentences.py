@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from http.client import responses
 
-from kubeproof.conformance.run.details.story import StepAction
+from kubeproof.conformance.run.results.details.story import StepAction
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import shorten_value
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import list_changed_fields
 from kubeproof.conformance.systems.kubernetes.logs.story.lives import NODE_USER, LifeStep

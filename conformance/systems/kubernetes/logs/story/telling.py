@@ -7,13 +7,13 @@ from datetime import UTC, datetime
 from math import inf
 from tempfile import SpooledTemporaryFile
 
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.details.story import ObjectStory, StoryStep
-from kubeproof.conformance.run.format import CheckedTrace, Recording
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.details.story import ObjectStory, StoryStep
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import open_source

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Model
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Api
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate

@@ -13,7 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol
 
 from kubeproof.conformance.explore.system import Event
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent
 from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX
 from kubeproof.conformance.systems.kubernetes.model.operator.requests import format_request, parse_request

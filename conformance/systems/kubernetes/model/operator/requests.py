@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import parse_qs
 
 from kubeproof.conformance.explore.system import Event, Message, Transition
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Api, Got, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.objects import collect_names
 from kubeproof.conformance.systems.kubernetes.model.programs import Asked, Work

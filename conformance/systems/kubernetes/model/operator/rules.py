@@ -13,8 +13,8 @@ from functools import cached_property, partial
 from typing import Any
 
 from kubeproof.conformance.explore.system import Property, Recoverable
-from kubeproof.conformance.run.names import suggest_similar
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.names import suggest_similar
 from kubeproof.conformance.systems.kubernetes.model.api import FIRST_VERSION, Answers, Api, Sent, Stored, View
 from kubeproof.conformance.systems.kubernetes.model.operator.replica import Operator, get_function_name, make_function_error
 from kubeproof.conformance.systems.kubernetes.model.operator.turns import is_leading

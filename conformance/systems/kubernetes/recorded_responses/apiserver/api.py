@@ -20,11 +20,11 @@ from typing import Any, NamedTuple
 
 from msgspec import UNSET, Struct, UnsetType, field, structs
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.features import Feature, Support
-from kubeproof.conformance.run.format import CannotBeJudged, Conclusion
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Conclusion
+from kubeproof.conformance.run.results.features import Feature, Support
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json, is_yaml

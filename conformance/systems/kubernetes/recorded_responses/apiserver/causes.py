@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.features import Consequence
+from kubeproof.conformance.run.results.features import Consequence
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import (
     CHOICE_PLACEHOLDER,
     MISSING,

@@ -14,12 +14,12 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.releases import choose_release
+from kubeproof.conformance.run.reading.format import Checker, Format, Reader
+from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.run.run import make_run_format
-from kubeproof.conformance.run.signatures import Signature
+from kubeproof.conformance.run.settings.releases import choose_release
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.impl.release import Release
 
 NAME = "kubernetes-answers"

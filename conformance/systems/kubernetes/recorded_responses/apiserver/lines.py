@@ -11,10 +11,10 @@ from typing import Any, Literal
 
 from msgspec import Struct
 
-from kubeproof.conformance.run.format import Incomplete
-from kubeproof.conformance.run.key_scanner import KeyScanner, Schema
-from kubeproof.conformance.run.ndjson import LineDecoder, split_first_line
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Incomplete
+from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
+from kubeproof.conformance.run.reading.ndjson import LineDecoder, split_first_line
+from kubeproof.conformance.run.results.result import InvalidInput
 
 _OF_HEADERS = ("format", "of", "kubernetes", "recordings", "about", "theme", "name")
 _OF_LINES = ("warnings", "note")

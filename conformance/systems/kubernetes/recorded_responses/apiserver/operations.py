@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.features import NOT_IMPLEMENTED, Feature, Support
+from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED, Feature, Support
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target

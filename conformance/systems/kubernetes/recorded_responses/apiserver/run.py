@@ -20,13 +20,13 @@ from typing import Any, NamedTuple, cast
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.format import CannotBeJudged, Conclusion, Named, Rejected, TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
 from kubeproof.conformance.run.limits import LimitReached
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged, Conclusion, Named, Rejected, TraceFinding
+from kubeproof.conformance.run.results.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import RunReader
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.in_process.server import OWN, ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.confidential import NEEDS_VALUES
 from kubeproof.conformance.systems.kubernetes.objects.fields import parse_epoch_seconds

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.features import Consequence
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.features import Consequence
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, split_path
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described, Difference

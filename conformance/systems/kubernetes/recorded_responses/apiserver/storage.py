@@ -18,7 +18,7 @@ from typing import Any, Literal
 
 from msgspec import Struct, ValidationError, convert, field
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Comparison, Described, Difference
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import (
     SAME_ANSWERS,

@@ -9,11 +9,11 @@ import re
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.english import format_count
-from kubeproof.conformance.run.features import NUMERIC_VERSIONS, Consequence, Feature, Support, merge_features
-from kubeproof.conformance.run.format import Conclusion
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.reading.format import Conclusion
+from kubeproof.conformance.run.results.features import NUMERIC_VERSIONS, Consequence, Feature, Support, merge_features
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import (
     NO_VERSION,

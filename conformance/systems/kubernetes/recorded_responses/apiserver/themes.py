@@ -15,11 +15,11 @@ from typing import NamedTuple
 
 from msgspec import UNSET, structs
 
-from kubeproof.conformance.run.english import shortened
-from kubeproof.conformance.run.features import Feature, Support, merge_features
-from kubeproof.conformance.run.format import Conclusion
-from kubeproof.conformance.run.gaps import Gap, GapKind
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.reading.format import Conclusion
+from kubeproof.conformance.run.results.features import Feature, Support, merge_features
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.names import join_names
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import (
     PREREQUISITES,

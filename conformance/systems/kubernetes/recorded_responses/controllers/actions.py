@@ -11,7 +11,7 @@ from typing import Any
 import msgspec
 from msgspec import Struct
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.recording import Object
 
 

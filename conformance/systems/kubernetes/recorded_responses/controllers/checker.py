@@ -18,8 +18,8 @@ from typing import Any
 
 from msgspec import UNSET
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.english import format_count
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.objects.fields import items, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

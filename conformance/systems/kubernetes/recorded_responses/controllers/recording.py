@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 
 from msgspec import UNSET, Struct, UnsetType, field
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.lines import Header, LineReader
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 

@@ -11,7 +11,7 @@ import json
 import re
 from typing import Any
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN, Cluster
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.actions import read_arguments
 from kubeproof.conformance.systems.kubernetes.recorded_responses.controllers.cloud import set_cloud

@@ -7,9 +7,9 @@ their consequences, so the first difference points to the responsible plugin.
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.details.check import CheckDetails
-from kubeproof.conformance.run.format import CannotBeJudged
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import CannotBeJudged
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.trace_keys import note_unknown_keys
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import MISSING

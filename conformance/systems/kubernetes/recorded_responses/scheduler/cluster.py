@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Mapping
 from itertools import chain
 
-from kubeproof.conformance.run.format import CannotBeJudged
+from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.objects.validity import list_rejections
 from kubeproof.conformance.systems.kubernetes.recorded_responses.scheduler.recording import Afterwards, Object
 from kubeproof.impl.apiserver.registry.kinds import KINDS

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Action, Event, Message, Model, Narrated
-from kubeproof.conformance.run.collector import pause_collector
+from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import OF_EACH_SCRIPT, Move, make_coverage_goal, make_invariant
 from kubeproof.conformance.systems.kubernetes.scripted.resyncs import add_resync_rule

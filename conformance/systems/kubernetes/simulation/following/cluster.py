@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.systems.kubernetes.in_process.events import Decoder
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
 from kubeproof.conformance.systems.kubernetes.objects.history import Flags

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from kubeproof.conformance.refinement.judge import NotAllowed
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.details.evidence import FailedGuard
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.details.evidence import FailedGuard
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.impl.sim.world import World
 
 

@@ -18,7 +18,7 @@ from itertools import count
 from math import inf
 
 from kubeproof.conformance.refinement.judge import StepChecker
-from kubeproof.conformance.run.decision import Account
+from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
 from kubeproof.conformance.systems.kubernetes.logs.history.gaps import Reading, RecordedStore
 from kubeproof.conformance.systems.kubernetes.logs.specifications.oracle import WriteOracle

@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.conform.cluster.api import get_path, get_resource
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.components import list_chosen
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.systems.kubernetes.in_process.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended
 from kubeproof.impl.client.controller import Failed

@@ -10,7 +10,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.conform.cluster.checker.checking import join_plans
 from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLISHED_BY, WITHOUT_ROW
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.impl.client.requests import REPLICA_SETS, create, delete_by_name
 from tests.conformance.conform.cluster.checker.recording import Recording, check_lines, list_objects, start_cluster
 

@@ -5,7 +5,7 @@ from functools import cache
 
 import pytest
 
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.impl.client.requests import NODES, PODS, RESOURCE_QUOTAS, SERVICES, Resource, create, delete_by_name, merge
 from tests.conformance.conform.cluster.checker.recording import Recording, check_lines, list_objects, start_cluster
 

@@ -10,7 +10,7 @@ import pytest
 import kubeproof
 from kubeproof.conformance.conform.cluster.checker.checking import join_plans
 from kubeproof.conformance.conform.explanations import EXPLAINED, OTHER_WRITES
-from kubeproof.conformance.run.decision import Account, decide
+from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     CRON_JOBS,

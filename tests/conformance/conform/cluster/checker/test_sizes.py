@@ -6,7 +6,7 @@ from functools import cache
 import pytest
 
 from kubeproof.conformance.conform.cluster.trace.completion import UNLIMITED_PODS, Fields, complete
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.impl.client.requests import DEPLOYMENTS, create, merge
 from kubeproof.impl.controllers.deployment_revisions import MAXIMUM
 from kubeproof.impl.controllers.rollout import DESIRED

@@ -14,8 +14,8 @@ from kubeproof.conformance.conform.cluster.checker.checking import list_unmet
 from kubeproof.conformance.conform.cluster.checker.replay import check_periods
 from kubeproof.conformance.conform.cluster.checker.results import Settings
 from kubeproof.conformance.conform.cluster.trace.periods import has_global_versions, infer_rests, list_periods
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, SERVICES, STATEFUL_SETS, create, delete_by_name, merge
 from kubeproof.impl.release import DEFAULT_RELEASE

@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.sandbox.volumes import Volumes, can
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import read_plan
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.operators.harness.sandbox.test_pod import needs_namespaces
 from tests.conformance.operators.harness.timing.test_lock_step import HOOK, WEBHOOKS
 from tests.conformance.operators.harness.widgets import Counts, operator, run

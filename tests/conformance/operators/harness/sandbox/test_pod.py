@@ -19,7 +19,7 @@ from kubeproof.conformance.operators.harness import runner
 from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.sandbox.pod import Runtime
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.operators.harness import widgets
 from tests.conformance.operators.harness.widgets import Counts, operator, run
 

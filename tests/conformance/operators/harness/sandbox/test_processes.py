@@ -15,7 +15,7 @@ from kubeproof.conformance.operators.harness.replicas import supervisor
 from kubeproof.conformance.operators.harness.sandbox.environment import prepare_launch
 from kubeproof.conformance.operators.harness.sandbox.pod import Host
 from kubeproof.conformance.operators.harness.timing import idleness
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate
 from tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
 from tests.timing import wait_until

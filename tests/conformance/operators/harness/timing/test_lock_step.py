@@ -16,7 +16,7 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, Denied, Key
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.sandbox.activity import SamplingProbe
 from kubeproof.conformance.operators.harness.timing import idleness, lock_step
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.client.requests import create
 from tests.conformance.operators.harness.widgets import (
     COMMAND,

@@ -12,11 +12,11 @@ import pytest
 from msgspec.structs import replace
 
 from kubeproof.conformance.histories import REJECTED, UNKNOWN
-from kubeproof.conformance.run.acceptance import accept_keys
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.etcd.histories import order
 from kubeproof.conformance.systems.etcd.histories.describe import classify_operation
 from kubeproof.conformance.systems.etcd.histories.judge import MOST_VIOLATIONS, judge

@@ -7,9 +7,9 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.run.decision import decide
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories import linearizable
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.recording import Recording

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.linearizable import check_linearizability
 from kubeproof.conformance.systems.etcd.histories.order import InitialStore
 from tests.conformance.histories.wing_gong import is_linearizable

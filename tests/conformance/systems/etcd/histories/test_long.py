@@ -11,12 +11,12 @@ import msgspec
 import pytest
 
 from benchmarks.etcd_report import write_report
-from kubeproof.conformance.run.acceptance import accept_keys
-from kubeproof.conformance.run.compiling import Compiler
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.disk.compiling import Compiler
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.long import UNCACHED_FACTOR, check_long_report
 from kubeproof.conformance.systems.etcd.histories.report import read_report

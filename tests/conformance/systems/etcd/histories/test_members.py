@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.etcd.histories import stretches
 
 Events = list[dict[str, Any]]

@@ -12,7 +12,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.impl.etcd.protobuf import encode
 from kubeproof.impl.protobuf import write_field
 from kubeproof.impl.store.requests import PutRequest

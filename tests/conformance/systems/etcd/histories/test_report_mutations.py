@@ -13,7 +13,7 @@ import pytest
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.long import check_long_report
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, Answer, Operation, Range, Request

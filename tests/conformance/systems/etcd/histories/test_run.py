@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.systems.etcd.histories.order import Conflict, find_order
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 

@@ -10,8 +10,8 @@ import sys
 from functools import cache
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.replay.simulation import Outcome
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.etcd.simulation.bugs import Found
 from kubeproof.conformance.systems.etcd.simulation.plan import make_plan
 from kubeproof.conformance.systems.etcd.simulation.simulate import run_into

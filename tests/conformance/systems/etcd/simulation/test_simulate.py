@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.failures import SIMULATION, name_failure
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.failures import SIMULATION, name_failure
 from kubeproof.conformance.systems.etcd.simulation.bugs import FOUND, Found
 from kubeproof.conformance.systems.etcd.simulation.plan import FAULTS, Plan, make_plan
 from kubeproof.conformance.systems.etcd.simulation.rest import check_convergence

@@ -10,9 +10,9 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.gaps import Limit
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import Limit
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.corpus import reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Bind, Case, Create, Delete, Evict, Patch, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.checker import CorpusChecker

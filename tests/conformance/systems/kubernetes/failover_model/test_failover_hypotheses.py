@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario, load
 
 SPECS = ("api", "election", "control_plane")

@@ -9,7 +9,7 @@ import pytest
 from kubeproof.conformance.explore.judge import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.failover_model import model
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.failover_model.states.state import CURRENT, REPLICA

@@ -10,7 +10,7 @@ import pytest
 from kubeproof.conformance.explore.explorer import Broken
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.systems.kubernetes.failover_model import model
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls import components

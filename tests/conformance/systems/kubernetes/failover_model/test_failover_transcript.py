@@ -9,7 +9,7 @@ import msgspec
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.systems.kubernetes.failover_model.wording.transcript import Step, Takeover

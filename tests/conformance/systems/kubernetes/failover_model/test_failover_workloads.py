@@ -24,9 +24,9 @@ from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.interactive.documented import list_hazards
 from kubeproof.conformance.interactive.stepper import Stepper
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.story import number_steps
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.scenarios.replay import replay

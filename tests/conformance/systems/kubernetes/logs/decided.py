@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from types import SimpleNamespace
 
-from kubeproof.conformance.run.decision import decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 
 

@@ -8,9 +8,9 @@ import re
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")

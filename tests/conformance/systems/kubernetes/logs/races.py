@@ -11,8 +11,8 @@ from itertools import count
 from random import Random
 from urllib.parse import urlencode
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.store.records import EventType

@@ -11,9 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.naive import ORACLES, bindings, writes

@@ -12,10 +12,10 @@ import zipfile
 import pytest
 
 from kubeproof.conformance.check import check_file, check_merged
-from kubeproof.conformance.run import archives
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import read_text
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading import archives
+from kubeproof.conformance.run.reading.ndjson import read_text
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.etcd.histories.test_report import OPERATIONS, WATCH
 from tests.conformance.systems.jepsen.test_jepsen import TXN
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, UNFENCED, lines

@@ -12,10 +12,10 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.report import write_report
-from kubeproof.conformance.run.details.check import FieldDifference, UnexplainedWrite, WriteCounts
-from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import FieldDifference, UnexplainedWrite, WriteCounts
+from kubeproof.conformance.run.results.details.evidence import Evidence, PropertyViolation
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.diffs import diff_objects
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import find_main_event
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import MAX_QUOTED

@@ -9,7 +9,7 @@ import pytest
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
 from kubeproof.conformance.systems.kubernetes.write_validation import engine

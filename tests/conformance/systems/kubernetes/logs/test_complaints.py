@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.check.screens import diagnose
 from tests.conformance.systems.kubernetes.logs.test_components import klog, saved
 from tests.conformance.systems.kubernetes.logs.test_replicas import check_text, read_screen, stamp

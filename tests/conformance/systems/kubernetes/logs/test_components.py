@@ -11,7 +11,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.commands.check.time_axis import build_time_axis
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND, lines
 from tests.recorded import TESTDATA

@@ -10,7 +10,7 @@ from benchmarks import explain_speed
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference
 from kubeproof.conformance.systems.kubernetes.logs.history import tallies
 from kubeproof.conformance.systems.kubernetes.write_validation.wording import format_value

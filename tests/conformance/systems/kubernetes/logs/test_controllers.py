@@ -7,8 +7,8 @@ import json
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Tallies
 from kubeproof.conformance.systems.kubernetes.objects.fields import REQUIRED, is_active, labels, namespace, node_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, CREATES, DELETES, SCHEDULER

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 
 LOGS = Path(__file__).with_name("coordinated")

@@ -1,6 +1,6 @@
 """A report gives no all-clear for logs of which it has understood nothing."""
 
-from kubeproof.conformance.run.details.check import Incident
+from kubeproof.conformance.run.results.details.check import Incident
 from kubeproof.conformance.systems.kubernetes.logs.incident.summary import summarize_incident
 
 

@@ -10,10 +10,10 @@ import pytest
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.acceptance import accept_keys
-from kubeproof.conformance.run.details.check import FieldDifference
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import FieldDifference
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.kubernetes.logs import explanations
 from kubeproof.conformance.systems.kubernetes.objects.edges import UNLOGGED_S
 from kubeproof.conformance.systems.kubernetes.write_validation import engine, search

@@ -10,9 +10,9 @@ import pytest
 import yaml
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading import ndjson
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export
 from kubeproof.conformance.systems.kubernetes.logs.readers.gke import convert_gke_entry
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec

@@ -12,7 +12,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import compare
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import FACTS_PER_BATCH, ExternalSorter

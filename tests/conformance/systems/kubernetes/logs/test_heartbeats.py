@@ -7,8 +7,8 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs import judge
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
 from kubeproof.conformance.systems.kubernetes.logs.readers import audit

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.kubernetes.logs.test_components import cluster, follows, hclog, saved, start, violated, wins
 
 FORCED = [(40, "forcing restart of member a in cluster c1"), *start(40, "a", 3)[1:], *wins(41, "a", 4)]

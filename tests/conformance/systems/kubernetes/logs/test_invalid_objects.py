@@ -7,9 +7,9 @@ import pytest
 from benchmarks.explain_speed import write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli import main
-from kubeproof.conformance.run.gaps import GapKind
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.history import writes
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
 from kubeproof.conformance.systems.kubernetes.rules import replicas

@@ -7,8 +7,8 @@ from random import Random
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduce_object

@@ -6,9 +6,9 @@ import re
 import pytest
 
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.translation.steps import Election
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs
 from tests.recorded import TESTDATA, read_expected

@@ -9,10 +9,11 @@ import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run import ndjson, progress
-from kubeproof.conformance.run.acceptance import accept_keys
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading import ndjson
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
+from kubeproof.conformance.run.text import progress
 from kubeproof.conformance.systems.kubernetes.logs import check, explanations
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import MAX_RESTARTS
 from kubeproof.conformance.systems.kubernetes.logs.facts import reading

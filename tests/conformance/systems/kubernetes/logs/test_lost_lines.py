@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.joined_lines import split_records
 from tests.conformance.systems.kubernetes.logs.test_components import (
     BEGIN,

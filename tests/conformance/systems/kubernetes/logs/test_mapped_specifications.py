@@ -14,9 +14,9 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.coverage.claims import FOLDER
 from kubeproof.conformance.check.coverage.edits import Change, apply_changes
 from kubeproof.conformance.check.specification import check_against
-from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cloud import OWN_CONTROLLER
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.coordinated_election import NO_RESPONSE

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import PATTERNS
 from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, attributes, iso, otlp, sections
 from tests.conformance.systems.kubernetes.logs.test_components import (

@@ -8,9 +8,9 @@ from itertools import combinations
 
 import pytest
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.recorded import TESTDATA

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.check.screens import format_result
 from tests.conformance.systems.kubernetes.logs.file_layouts import ANONYMOUS, LAYOUTS, SCATTERED, rearrange
 from tests.conformance.systems.kubernetes.logs.recorded_incidents import Excerpt, Recording, Statement, format_time

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.kubernetes.logs.test_components import BEGIN, iso, klog, saved
 from tests.conformance.systems.kubernetes.logs.test_state import NO_LEASE, NO_STORE, SERVES, SLOW, STOPS, misses, repeat, three

@@ -5,7 +5,7 @@ import pytest
 from benchmarks.explain_speed import write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import identify_product
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record

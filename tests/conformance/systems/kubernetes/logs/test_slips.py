@@ -7,9 +7,9 @@ from random import Random
 import pytest
 
 from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.unread import UnreadKeys
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.reading.unread import UnreadKeys
 from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.readers.slips import SCREENED_BYTES, note_slips
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import SCREENED_ITEMS, read_snapshot

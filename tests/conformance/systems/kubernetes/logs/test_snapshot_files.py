@@ -7,10 +7,10 @@ import pytest
 import yaml
 
 from kubeproof.conformance.check import check_merged
-from kubeproof.conformance.run import ndjson
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading import ndjson
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.snapshots.reading import read_snapshot
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story, time
 

@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kubeproof.conformance.report.headings import Heading
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period, Subject, subtract
 from tests.commands import run
 from tests.conformance.check.screens import diagnose, format_result

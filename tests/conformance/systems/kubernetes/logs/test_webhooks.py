@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.test_explanations import record, select
 

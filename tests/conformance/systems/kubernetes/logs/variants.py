@@ -7,8 +7,8 @@ import json
 import re
 from datetime import datetime, timedelta
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 
 

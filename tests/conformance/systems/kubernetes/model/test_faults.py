@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.failover_model import model as failover
 from kubeproof.conformance.systems.kubernetes.model.clusters import CLUSTERS
 from kubeproof.conformance.systems.kubernetes.model.model import model

@@ -11,8 +11,8 @@ import pytest
 
 from kubeproof.conformance.library.exploring import explore
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.own_model import OwnScenario
 from kubeproof.conformance.systems.kubernetes.model.operator import operator_model

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import ALIASES, find_ids
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story

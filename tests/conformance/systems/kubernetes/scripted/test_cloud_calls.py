@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.systems.kubernetes.rules.cloud import FINALIZER
 from kubeproof.conformance.systems.kubernetes.scripted.cloud_calls import describe_call

@@ -11,8 +11,8 @@ from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.catalogue import load_model_factory
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.scenarios.replay import replay

@@ -12,8 +12,8 @@ import pytest
 
 from kubeproof.conformance.commands.explore.coverage import state_refinements
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput, Result
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write

@@ -9,8 +9,8 @@ from __future__ import annotations
 import sys
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.replay.simulation import Outcome
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NODES, BugReproduction
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into

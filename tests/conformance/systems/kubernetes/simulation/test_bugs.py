@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.report.history import read_history
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.track_record import check_bug, load_bugs
 from kubeproof.conformance.systems.kubernetes.simulation import simulate
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import FINALIZER_RACES, FOUND, BugReproduction

@@ -8,7 +8,7 @@ import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.rivals import WORKLOADS

@@ -3,8 +3,8 @@
 import msgspec
 import pytest
 
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.findings import Finding, apply_excuses
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import Finding, apply_excuses
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import ObjectName
 from kubeproof.conformance.systems.kubernetes.simulation.fencing import STALE_RELEASE, UNFENCED

@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
-from kubeproof.conformance.run.decision import Account, decide
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.sweep.branch import Ending
 from kubeproof.conformance.sweep.outcomes import Outcome
 from kubeproof.conformance.sweep.search import Tally

@@ -3,7 +3,7 @@
 import pytest
 
 import kubeproof
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids
 from kubeproof.conformance.systems.kubernetes.simulation import simulate
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import FOUND, NODES

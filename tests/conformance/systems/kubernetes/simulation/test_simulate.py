@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.simulation import Outcome
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.replay.simulation import Outcome
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan, read_cluster_plan
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into, simulate
 from kubeproof.impl.cloud.calls import CreateRoute

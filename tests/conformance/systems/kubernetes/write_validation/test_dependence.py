@@ -13,7 +13,7 @@ from benchmarks.mutated_writes import check_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.write_validation import worlds
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call, Settings
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store

@@ -10,7 +10,7 @@ import pytest
 
 from benchmarks.explain_speed import AuditedCluster, build_template
 from benchmarks.mutated_writes import check_log
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Settings

@@ -1,7 +1,7 @@
 """Caches that are far behind explain a write, but no cache explains one that takes too many pods."""
 
 from benchmarks.explain_speed import AuditedCluster, build_template
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Settings
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store

@@ -7,9 +7,9 @@ from typing import Any
 
 from msgspec import json
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.format import Recording
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.facts.judge import judge
 
 Fact = dict[str, Any]

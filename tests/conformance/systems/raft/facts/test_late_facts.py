@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.raft.facts.judge import judge
 from tests.conformance.systems.raft.facts.planted import (
     ELECTED,

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.interaction import rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 from kubeproof.conformance.systems.raft.interaction.datadriven import Directive, parse

@@ -9,8 +9,8 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.options import find_changed_options, read_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS

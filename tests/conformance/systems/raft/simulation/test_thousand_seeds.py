@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS

@@ -9,7 +9,7 @@ from msgspec import json
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.run import RunReader
 from kubeproof.conformance.systems.raft.trace import raft_events
 from tests.conformance.systems.raft.trace.with_tla import with_tla

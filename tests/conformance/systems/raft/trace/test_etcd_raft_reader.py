@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from msgspec import json
 
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.etcd_raft import EtcdRaftReader
 

@@ -14,9 +14,9 @@ import pytest
 
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import Result
+from kubeproof.conformance.run.results.result import Result
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.trace import raft_events
 from tests import commands
 from tests.blocks import read_block

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation.plan import Plan, draw_plan
 from tests.commands import run
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run

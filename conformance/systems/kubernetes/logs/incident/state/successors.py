@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, PROCESSES, Period, Status
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kubeproof.conformance.run.acceptance import try_accept
-from kubeproof.conformance.run.decision import Account
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import TraceFinding
-from kubeproof.conformance.run.gaps import Gap, GapKind
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import try_accept
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, Period, Status, Subject

@@ -10,8 +10,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.evidence import Evidence
-from kubeproof.conformance.run.durations import parse_duration
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.settings.durations import parse_duration
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time

@@ -17,7 +17,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.run.names import join_names
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Ending, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import (
     classify_error,

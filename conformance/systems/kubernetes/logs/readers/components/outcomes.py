@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.run.findings import Finding
-from kubeproof.conformance.run.format import TraceFinding
+from kubeproof.conformance.run.reading.format import TraceFinding
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 
 ELECTION_SAFETY = "election_safety"

@@ -17,10 +17,10 @@ from itertools import chain, islice, takewhile
 from pathlib import PurePath
 from typing import NamedTuple
 
-from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.ndjson import is_regular_file, read_blocks
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_blocks
+from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log

@@ -12,7 +12,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
 
-from kubeproof.conformance.run.ndjson import count_newlines
+from kubeproof.conformance.run.reading.ndjson import count_newlines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Document, Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields import Fields, decode_object, find_layout, flatten
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading, begins_with_heading, find_headings

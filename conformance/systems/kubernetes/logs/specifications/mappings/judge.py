@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.refinement.judge import NotAllowed
-from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.results.findings import Excuse
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, Named, ObjectName, always
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import MAX_SUSPECTED

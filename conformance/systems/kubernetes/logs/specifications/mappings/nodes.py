@@ -9,7 +9,7 @@ from functools import partial
 from math import ceil
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.run.findings import Excuse
+from kubeproof.conformance.run.results.findings import Excuse
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, Node

@@ -12,7 +12,7 @@ import yaml
 
 from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.applying.hooks import guess_deployer, is_awaited, read_annotations
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Printed
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.parsing import documents
 
 FILLER = "x" * documents.LARGE_DOCUMENT_BYTES

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import Unavailable
 from kubeproof.conformance.systems.kubernetes.inputs.kustomize.overlays import Overlay
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location

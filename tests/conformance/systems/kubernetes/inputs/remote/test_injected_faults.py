@@ -15,7 +15,7 @@ import pytest
 import yaml
 
 from kubeproof.conformance.manifests.explanations import new_outages
-from kubeproof.conformance.run import kept
+from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.systems.kubernetes.inputs.rendering import rendering
 from tests.commands import run
 from tests.conformance.cli.test_blocking import BLOCKING

@@ -15,7 +15,7 @@ from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.manifests.applications.discovery import discover
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.result import InvalidInput
+from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.helm.charts import ChartStore
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.inputs.remote.chart_versions import choose_version

@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 
 FILTERS = [*[plugin.name for plugin in DEFAULT_PROFILE.filter], "DynamicResources"]

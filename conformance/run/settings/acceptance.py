@@ -1,0 +1,124 @@
+"""Takes the differences that a user has accepted out of an engine's account, so that only new ones fail.
+
+A difference has a key that stays the same from run to run: its property, and what tells it from that property's other
+violations. commands/accepted.py keeps the keys in a file, and activates them for a job.
+
+Besides the property, a key has these details:
+
+- For responses of an API server: the field or the status, such as `same_answers: nodes get gets 500 for 404`.
+- For responses of etcd: the request and the field.
+- For logs of Kubernetes, `conform apiserver`: the resource. For a lost update also the verb, for metadata the field, for a rule
+  the kind of violation, and for `requests_succeed` the verb and the status.
+- For logs that end in an outage: what has failed, such as `control_plane_recovers: quorum`.
+- For `writes_are_explained` in logs: the controller, the method and the fields.
+- For `conform cluster`, `check --whole-cluster`: the resource, and the kind of violation or the field.
+- For `conform controller-manager`, `conform scheduler`: the plan or the family, the resource, and the kind of violation.
+  For the corpus: the family, the kind, the field and both values, such as `same_outcomes: job Job status.ready 2 for 1`.
+  A key without the values accepts any.
+- For `conform elector`, `conform store`, `explore --node`: the cause, if the property has several.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.results.gaps import GapKind
+
+NO_NEW_DIFFERENCE = "no_new_difference"
+"""What holds in place of the properties whose violations are accepted."""
+IS_ACCEPTED = "it is violated, which the file of --accepted allows"
+
+
+class _Acceptance(NamedTuple):
+    keys: Collection[str]
+    found: dict[str, str]
+
+
+_ACTIVE: ContextVar[_Acceptance | None] = ContextVar("acceptance", default=None)
+
+
+@contextmanager
+def accept_keys(keys: Collection[str]) -> Iterator[dict[str, str]]:
+    """Accept some differences in a block. The yielded mapping gets the key and a message of each that occurs, also of others."""
+    acceptance = _Acceptance(keys, {})
+    token = _ACTIVE.set(acceptance)
+    try:
+        yield acceptance.found
+    finally:
+        _ACTIVE.reset(token)
+
+
+def is_accepting() -> bool:
+    """Return whether the user has a file of differences, so that no finding may stand for one with another key."""
+    return _ACTIVE.get() is not None
+
+
+def get_accepted_keys() -> frozenset[str]:
+    """Return the accepted keys, for work in other processes."""
+    acceptance = _ACTIVE.get()
+    return frozenset(acceptance.keys if acceptance else ())
+
+
+def make_key(finding: Finding[Any, Any], scope: str = "") -> str:
+    """Return a key of the finding's property, a scope such as its plan, its first object's resource, its code and variant."""
+    resource = getattr(finding.objects[0], "resource", "") if finding.objects else ""
+    detail = " ".join(f"{scope} {resource} {finding.code} {finding.variant}".split())
+    return f"{finding.property}: {detail}" if detail else finding.property
+
+
+def has_key(keys: Collection[str], scope: str, finding: Finding[Any, Any]) -> bool:
+    """Return whether the key of a finding is one of these."""
+    return make_key(finding, scope) in keys
+
+
+def select_examples[FindingT: Finding[Any, Any]](findings: Sequence[FindingT], most: int) -> list[FindingT]:
+    """Return the first findings. With a file of differences, add the first of each further key, which may be the new one."""
+    examples = [*findings[:most]]
+    keys = {*map(make_key, examples)}
+    for finding in findings[most:] if is_accepting() else ():
+        if make_key(finding) not in keys:
+            keys.add(make_key(finding))
+            examples.append(finding)
+    return examples
+
+
+def read_property(key: str) -> str:
+    """Return the property with which a key starts."""
+    return key.partition(":")[0]
+
+
+def try_accept(finding: Finding[Any, Any], account: Account, key: str) -> bool:
+    """Return whether the user accepts a violation, and if so, note in the account that its property does not hold."""
+    acceptance = _ACTIVE.get()
+    if acceptance is None or finding.excuse:
+        return False
+    acceptance.found.setdefault(key, finding.message)
+    if key not in acceptance.keys:
+        return False
+    account.outside[finding.property] = IS_ACCEPTED
+    if NO_NEW_DIFFERENCE not in account.checked:
+        account.checked.append(NO_NEW_DIFFERENCE)
+    return True
+
+
+def omit_accepted(account: Account, identify: Callable[[Finding[Any, Any]], str | None] = make_key) -> None:
+    """Remove the accepted findings from an account. One for which `identify` has no key cannot be accepted."""
+    if not is_accepting():
+        return
+    violated = {finding.property for finding in account.findings if not finding.excuse}
+    keys = map(identify, account.findings)
+    account.findings = [
+        finding for finding, key in zip(account.findings, keys, strict=True) if not (key and try_accept(finding, account, key))
+    ]
+    # A doubt about a property that is no longer claimed would keep every run `unknown`.
+    accepted = violated - {finding.property for finding in account.findings if not finding.excuse}
+    account.gaps = [
+        gap
+        for gap in account.gaps
+        if not (gap.kind is GapKind.UNSETTLED and gap.properties and accepted.issuperset(gap.properties))
+    ]

@@ -1,0 +1,54 @@
+"""The collector does not traverse the memos that a large search leaves behind, and the next search frees them."""
+
+from __future__ import annotations
+
+import gc
+import weakref
+
+import pytest
+
+from kubeproof.conformance.run.process import collector
+from kubeproof.conformance.run.process.collector import collect_if_many, exempt_from_collector, exempt_if_large, pause_collector
+
+
+class Cycle:
+    def __init__(self, size):
+        self.parts = [[self] for _ in range(size)]
+
+
+@pytest.fixture(autouse=True)
+def _with_a_small_limit(monkeypatch):
+    monkeypatch.setattr(collector, "MANY", 5000)
+    monkeypatch.setattr(collector, "_exempted_counts", [])
+    gc.unfreeze()
+    gc.collect(0)  # This resets the count of new objects. A full collection takes seconds among all tests.
+    yield
+    gc.unfreeze()
+
+
+def test_large_work_is_exempt_until_the_next_one():
+    with exempt_if_large():
+        cycle = weakref.ref(Cycle(10_000))
+    gc.collect()
+    assert cycle() is not None
+    with exempt_if_large():
+        assert cycle() is None
+    assert gc.isenabled()
+
+
+def test_small_exemptions_are_collected_once_they_add_up():
+    cycles = []
+    for is_freed in (False, True):
+        with exempt_from_collector():
+            cycles.append(weakref.ref(Cycle(3000)))
+        collect_if_many()
+        assert {cycle() is None for cycle in cycles} == {is_freed}
+
+
+def test_small_work_and_work_within_a_pause_are_not_exempt():
+    with exempt_if_large():
+        small = weakref.ref(Cycle(10))
+    with pause_collector(), exempt_if_large():
+        large = weakref.ref(Cycle(10_000))
+    gc.collect()
+    assert (small(), large()) == (None, None)
