@@ -9,6 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
+from pkgutil import iter_modules
 
 import pytest
 
@@ -21,8 +22,8 @@ CODE = re.compile(r'"(conformance(?:\.\w+)+(?::\w+)?)"')
 MODELS_MAY_IMPORT = {"z3"}
 
 ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
-ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "failover", "manifests", "interactive", "commands", "cli"}
-SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "host", "inputs")}
+ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "outages", "manifests", "interactive", "commands", "cli"}
+SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "in_process", "inputs")}
 
 
 @cache
@@ -225,19 +226,40 @@ def circles(arrows: Mapping[str, set[str]]) -> list[str]:
     return []
 
 
+def read_architecture(heading):
+    """Return the names in the first column of a section's table."""
+    section = (ROOT / "ARCHITECTURE.md").read_text().partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
+    return re.findall(r"^\| `(\w+)` \|", section, re.MULTILINE)
+
+
+@pytest.mark.parametrize(
+    ("heading", "folder"), [("The harness", "conformance"), ("Kubernetes in the harness", "conformance/systems/kubernetes")]
+)
+def test_the_architecture_has_the_listing(heading, folder):
+    assert sorted(read_architecture(heading)) == sorted(module.name for module in iter_modules([ROOT / folder]))
+
+
+def test_each_path_in_the_architecture_exists():
+    paths = re.findall(r"`((?:conformance|impl|models|tests|tools)/[\w/.]*)`", (ROOT / "ARCHITECTURE.md").read_text())
+    assert paths
+    assert [path for path in paths if not (ROOT / path).exists()] == ["conformance/commands/NAME/"]
+
+
+def test_tools_import_no_benchmark():
+    imported = {name for file in (ROOT / "tools").rglob("*.py") for name in imported_modules(file.read_text())}
+    assert {"tools"} == {name.partition(".")[0] for name in imported} & {"tools", "benchmarks"}
+
+
 def test_folders_depend_on_each_other_one_way() -> None:
     files = sorted((ROOT / "conformance").rglob("*.py"))
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
     folders = dependencies(modules.items())
     assert {"systems/raft", "systems/store", "catalogue", *ENGINES} <= folders.keys() | {"run"}
     assert not wrong_ways(folders)
-    layers = re.findall(r"^\| (`[^|]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
-    order = re.findall(r"\w+", " ".join(layers))
+    order = read_architecture("The harness")
     arrows = {(folder.split("/")[0], each.split("/")[0]) for folder, imported in folders.items() for each in imported}
     assert [(one, other) for one, other in arrows if order.index(one) > order.index(other)] == [], "see ARCHITECTURE.md"
-    listed = re.findall(r"^\d\. (`[^:]+)", (ROOT / "ARCHITECTURE.md").read_text(), re.MULTILINE)
-    parts = [f"systems/kubernetes/{name}" for name in re.findall(r"\w+", " ".join(listed))]
-    assert {folder for folder in folders if folder.startswith("systems/kubernetes/")} <= {*parts}
+    parts = [f"systems/kubernetes/{name}" for name in read_architecture("Kubernetes in the harness")]
     for position, folder in enumerate(parts):
         assert folders.get(folder, set()).isdisjoint(parts[:position]), f"{folder}: see ARCHITECTURE.md"
     for folder in SHARED_BY_KUBERNETES:
@@ -276,12 +298,13 @@ def test_shared_writers_know_no_details_of_a_single_command():
 
 WITHOUT_CIRCLES = (
     "conformance/explore",
+    "conformance/failover_search",
+    "conformance/manifests",
+    "conformance/operators",
     "conformance/outages",
-    "conformance/manifests/explanations",
-    "conformance/systems/election",
-    "conformance/systems/kubernetes/inputs",
-    "conformance/systems/kubernetes/failover_model",
-    "conformance/systems/raft",
+    "conformance/run",
+    "conformance/sweep_inputs",
+    "conformance/systems",
     "impl/apiserver",
 )
 
@@ -329,6 +352,19 @@ def test_circles_of_modules_are_found(source: str, is_circle: bool) -> None:
     assert bool(circles(imports_among(modules))) is is_circle
 
 
+@pytest.mark.parametrize("package", ["conformance/run", "conformance/systems/kubernetes/inputs"])
+def test_the_folders_of_a_package_depend_on_each_other_one_way(package):
+    def name_folder(module):
+        return module.removeprefix(f"kubeproof.{package}.".replace("/", ".")).partition(".")[0]
+
+    folders = {}
+    for module, imported in read_imports(package).items():
+        folder = name_folder(module)
+        folders.setdefault(folder, set()).update({*map(name_folder, imported)} - {folder})
+    assert any(folders.values())
+    assert not circles(folders)
+
+
 def test_each_folder_of_logs_imports_only_from_those_before_it():
     package = "kubeproof.conformance.systems.kubernetes.logs."
     folders = ["facts", "readers", "history", "rules"]
@@ -340,10 +376,10 @@ def test_each_folder_of_logs_imports_only_from_those_before_it():
         assert imported <= set(folders[:count]), folder
 
 
-# ---- the folders of failover
+# ---- the folders of outages
 
-FAILOVER = "kubeproof.conformance.outages."
-FAILOVER_MAY_IMPORT = {
+OUTAGES = "kubeproof.conformance.outages."
+OUTAGES_MAY_IMPORT = {
     "inputs": [],
     # The other inputs count voters and spare nodes for the bounds. The simulation has to find that out by itself.
     "simulation": [
@@ -354,25 +390,25 @@ FAILOVER_MAY_IMPORT = {
 }
 
 
-def list_forbidden_in_failover(folder, imports):
+def list_forbidden_in_outages(folder, imports):
     """Return the modules that a folder imports, directly or not, although it must not."""
-    reached = [module for module in imports if f"{module}.".startswith(f"{FAILOVER}{folder}.")]
+    reached = [module for module in imports if f"{module}.".startswith(f"{OUTAGES}{folder}.")]
     assert reached
     for module in reached:
         reached.extend(imports[module].difference(reached))
-    allowed = tuple(f"{FAILOVER}{name}." for name in (folder, *FAILOVER_MAY_IMPORT[folder]))
-    return [module.removeprefix(FAILOVER) for module in reached if not f"{module}.".startswith(allowed)]
+    allowed = tuple(f"{OUTAGES}{name}." for name in (folder, *OUTAGES_MAY_IMPORT[folder]))
+    return [module.removeprefix(OUTAGES) for module in reached if not f"{module}.".startswith(allowed)]
 
 
-@pytest.mark.parametrize("folder", FAILOVER_MAY_IMPORT)
-def test_the_folders_of_failover_have_an_order_and_the_simulation_shares_only_records_with_the_bounds(folder):
-    assert list_forbidden_in_failover(folder, read_imports("conformance/outages")) == []
+@pytest.mark.parametrize("folder", OUTAGES_MAY_IMPORT)
+def test_the_folders_of_outages_have_an_order_and_the_simulation_shares_only_records_with_the_bounds(folder):
+    assert list_forbidden_in_outages(folder, read_imports("conformance/outages")) == []
 
 
 def test_an_indirect_import_of_the_bounds_is_found():
     modules = {
-        f"{FAILOVER}simulation.plane": f"from {FAILOVER}inputs import records",
-        f"{FAILOVER}inputs.records": f"from {FAILOVER}bounds.routing import DIAL_S",
-        f"{FAILOVER}bounds.routing": "",
+        f"{OUTAGES}simulation.plane": f"from {OUTAGES}inputs import records",
+        f"{OUTAGES}inputs.records": f"from {OUTAGES}bounds.routing import DIAL_S",
+        f"{OUTAGES}bounds.routing": "",
     }
-    assert list_forbidden_in_failover("simulation", imports_among(modules)) == ["bounds.routing"]
+    assert list_forbidden_in_outages("simulation", imports_among(modules)) == ["bounds.routing"]

@@ -4,6 +4,7 @@
 separate searches of what shares only a budget (`sharing`, `parts`), a breadth-first `search` of the states, or random and
 directed walks (`walkers`). `diagnosis` finds the causes of a violation, and `narration` gives names to the
 pods of a path that was found. `shapes` tells which workloads need only one search between them.
+`counterexamples` turns such a path into the steps of a report, and replays stored ones.
 
 A census has the `bounds` of each workload. They rest on its `replicas`, the arithmetic of `tally`, and `placements` on numbers,
 which `repulsion` spares where pods prefer to avoid each other.
