@@ -41,8 +41,8 @@ def read_figures(page):
 
 
 SCORED = read_figures(FIGURES)
-COMMANDS = {command: row for row, command in re.findall(r"^(\|.*)\| `(python -m [^`]+)`[^|]* \|$", FIGURES, re.MULTILINE)}
-"""The command of each row, with the earlier cells of that row. What the command now gives may follow it."""
+COMMANDS = {command: row for row, command in re.findall(r"^(\|.*)\| `(python -m [^`]+)` \|$", FIGURES, re.MULTILINE)}
+"""The command of each row, with the earlier cells of that row."""
 SELF_CONTAINED = re.findall(r"\| nothing \| `(python -m [^`]+)` \|$", FIGURES, re.MULTILINE)
 """The commands of the table of speed that need nothing."""
 
@@ -78,8 +78,8 @@ def test_each_question_has_one_score_and_says_whether_it_is_blind():
     assert [figure.question for figure in SCORED if re.search(SCORE, figure.scope)] == []
 
 
-def test_a_later_result_stands_beside_its_command_only_if_it_differs():
-    assert [figure.question for figure in SCORED if figure.score in re.findall(SCORE, figure.command)] == []
+def test_no_row_has_a_second_score():
+    assert [figure.question for figure in SCORED if not re.fullmatch(r"none|`[^`]+`", figure.command)] == []
 
 
 def test_each_row_of_a_figure_has_a_command_or_says_that_it_has_none():
@@ -139,6 +139,22 @@ def test_an_unknown_option_is_noticed(tmp_path, monkeypatch):
 def test_the_readme_has_the_same_figures():
     text = re.sub(r"^```.*?^```", "", README, flags=re.MULTILINE | re.DOTALL)
     assert set() < set(re.findall(SCORE, text)) <= {figure.score for figure in SCORED}
+
+
+def test_the_readme_has_the_ratios_to_the_peers():
+    def divide(pattern):
+        first, second = (float(number.replace(",", "")) for number in re.search(pattern, FIGURES).groups())
+        return max(first, second) / min(first, second)
+
+    assert f"{divide(r'([\d,]+) \| Stateright [\d.]+: ([\d,]+)'):.1f} times as many states" in README
+    assert f"{divide(r'([\d.]+) s \| porcupine [\d.]+: ([\d.]+) s'):.0f} times as fast as porcupine" in README
+
+
+def test_the_readme_counts_the_findings():
+    tables = re.findall(r"\| known upstream\? \|\n\|[-|]+\n((?:\|.*\n)+)", (ROOT / "findings/README.md").read_text("utf-8"))
+    answers = [row.split(" | ")[-1] for table in tables for row in table.splitlines()]
+    assert f"[{len(answers)} bugs and hazards]" in README
+    assert f"For {sum(answer.startswith('no report found') for answer in answers)} of them" in README
 
 
 def test_neither_page_names_a_commit():

@@ -61,7 +61,7 @@ EXAMPLES = Path(__file__).with_name("examples")
 
 @click.command(cls=Command, manual="ci.md")
 @click.option(
-    "--examples", is_flag=True, help="Only write the folder `examples`: a cluster, a chart, operators, electors, logs, a trace."
+    "--examples", is_flag=True, help="Only write the folder `examples`: a design, a cluster, a chart, operators and traces."
 )
 def init(examples: bool) -> int:
     """Set up kubeproof in your repository. It finds your charts and manifests, and writes the configuration for `verify`.

@@ -13,13 +13,15 @@ from tests.conformance.designs.exploration.expiry import FILES, LOG
 from tests.guides.terminal import needs
 from tests.timing import TIMEOUT_S
 
+EXAMPLE = ROOT / "conformance/cli/examples/expiry"
+
 
 @pytest.mark.long
 @pytest.mark.xdist_group("processes")
 @needs("etcd", "kubectl", "kube-apiserver", "kube-controller-manager", "openssl")
 def test_the_script_records_a_log_that_takes_the_decision(terminal):
-    for name in "record.sh", "expiry.py", "expiry.yaml":
-        terminal.copy(ROOT / "docs/examples/designs" / name, name)
+    for path in ROOT / "docs/examples/designs/record.sh", EXAMPLE / "expiry.py", EXAMPLE / "expiry.yaml":
+        terminal.copy(path, path.name)
     terminal.variables["PORT"] = str(*find_free_ports(1))
     assert "explains 1 write of the operator: 1 as expire" in terminal.run(read_block("docs/requirements.md", "bash record.sh"))
 
@@ -37,7 +39,8 @@ def test_the_entry_finds_in_a_real_log_what_the_design_has_omitted(tmp_path):
 
 
 def test_the_call_in_pytest_passes(tmp_path):
-    test = ROOT / "docs/examples/designs/test_expiry.py"
+    test = shutil.copytree(EXAMPLE, tmp_path / "expiry") / "test_expiry.py"
+    test.write_text(read_block("docs/requirements.md", "kubeproof_design"))
     options = ["-q", "-p", "no:cacheprovider", "-c", "/dev/null", f"--rootdir={tmp_path}"]
     command = [sys.executable, "-B", "-m", "pytest", *options, str(test)]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)

@@ -1,7 +1,7 @@
 """`kubeproof verify --shipped --quick`: what it selects, what its table counts, and what it keeps."""
 
-import doctest
 import json
+import re
 import shutil
 from collections import defaultdict
 from dataclasses import replace
@@ -52,7 +52,7 @@ from kubeproof.models.logic.restatements import restates_guard
 from kubeproof.models.logic.specification import Property
 from kubeproof.models.typed_store.outline import Outline
 from tests import commands
-from tests.blocks import read_block
+from tests.blocks import ROOT
 from tests.internal_errors import PLANTED
 from tests.sampling import sample
 
@@ -485,14 +485,19 @@ def list_passed_proofs():
     return results
 
 
-def test_the_readme_has_the_screen_of_a_job_that_passes(capsys):
-    """The numbers of searches, runs and traces are known only after the job, so the README omits them."""
+def test_the_readme_has_the_numbers_of_a_job_that_passes(capsys):
     claimed = [explore(get_subject(row.check), 2) for row in read_claims() if row.check]
     others = [result for result in RESULTS if result and result.kind != "proof"]
     results = [*list_passed_proofs(), *claimed, *others]
     print_groups([("all", results)], Report(as_json=False), skipped=["not run: the other checks of the full job"])
     screen = capsys.readouterr().out
-    assert doctest.OutputChecker().check_output(read_block("README.md", "Z3 has proven"), screen, doctest.ELLIPSIS), screen
+    readme = (ROOT / "README.md").read_text()
+    for printed, quoted in (
+        (r"Z3 has proven (\d+) properties", "Z3 proves {} properties"),
+        (r"real clusters can break the assumptions of (\d+) proofs", "assumptions of {} of them"),
+        (r"for (\d+) properties, the proof only repeats", "and {} only repeat"),
+    ):
+        assert quoted.format(re.search(printed, screen)[1]) in readme
 
 
 # ---- failures
