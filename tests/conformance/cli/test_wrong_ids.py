@@ -29,7 +29,11 @@ def say(tmp_path_factory):
     folder = tmp_path_factory.mktemp("wrong")
     (folder / "plane.yaml").write_text(PLANE)
     (folder / "one.yaml").write_text(ONE_POD)
-    for path in ("conformance/cli/examples/chart.yaml", "docs/examples/audit.log.gz", "docs/examples/designs/expiry.py"):
+    for path in (
+        "conformance/cli/examples/chart.yaml",
+        "docs/examples/audit.log.gz",
+        "conformance/cli/examples/expiry/expiry.py",
+    ):
         shutil.copy(ROOT / path, folder)
 
     def say(line):

@@ -4,7 +4,7 @@ This lets `kubeproof manifests` take a repository as it is. The output comes wit
 source file (`locating`), and a failure becomes a one-line error with advice.
 
 The input may be a stranger's pull request. So neither program gets plugins, a post-renderer, access to a cluster, or a network
-(`remote.isolation`).
+(programs/isolation.py).
 """
 
 from __future__ import annotations
