@@ -33,7 +33,15 @@ NEVER = {
     "kubeproof.impl.apiserver.cel.checker",
 }
 FOREIGN = {
-    "manifests": {f"{K}.logs", f"{K}.model", f"{K}.failover_model", "kubeproof.conformance.outages", "kubeproof.impl.raft"},
+    "manifests": {
+        f"{K}.logs",
+        f"{K}.model",
+        f"{K}.failover_model",
+        "kubeproof.conformance.failover_search",
+        "kubeproof.conformance.outages",
+        "kubeproof.conformance.sweep_inputs",
+        "kubeproof.impl.raft",
+    },
     "check": {
         "kubeproof.conformance.manifests.problem",
         f"{K}.model",

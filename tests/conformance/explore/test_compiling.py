@@ -107,7 +107,8 @@ def test_folders_of_old_versions_are_removed(tmp_path: Path) -> None:
 
 SYSTEMS = [
     ".".join(path.relative_to(ROOT).with_suffix("").parts)
-    for path in sorted((ROOT / "conformance/systems").rglob("*.py"))
+    for folder in ("systems", "sweep", "designs", "conform/cluster/comparison", "conform/cluster/trace")
+    for path in sorted((ROOT / "conformance" / folder).rglob("*.py"))
     if path.stem != "__init__" and path.parent.name not in ("compiled", "records", "excerpt")  # these have compiled arrays
 ]
 

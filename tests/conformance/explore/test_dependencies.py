@@ -45,19 +45,8 @@ def test_all_code_that_steps_run_is_found(name: str) -> None:
         pass
     finally:
         sys.setprofile(None)
-    systems = tuple(
-        [
-            str(PACKAGE / folder)
-            for folder in (
-                "impl",
-                "models",
-                "conformance/systems",
-                "conformance/nodes",
-                "conformance/sweep",
-                "conformance/designs",
-            )
-        ]
-    )
+    folders = "impl", "models", "conformance/systems", "conformance/nodes", "conformance/sweep", "conformance/designs"
+    systems = tuple([str(PACKAGE / folder) for folder in folders])
     ran = {Path(file) for file in called if file.startswith(systems)}
     assert ran
     assert not ran - {*find_dependencies(scenario.code())}

@@ -7,11 +7,9 @@ differ from that of each other manner. One of those is PLANNED, whose traits do 
 import re
 from functools import cache
 from math import inf
-from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance import outages
 from kubeproof.conformance.outages.bounds import routing
 from kubeproof.conformance.outages.bounds.outages import bound_schedule
 from kubeproof.conformance.outages.inputs.faults import VERBS, Fault
@@ -23,6 +21,7 @@ from kubeproof.conformance.outages.simulation.plane import STEP_S, Goal, Simulat
 from kubeproof.conformance.outages.simulation.simulation import simulate
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.impl.control_plane.cluster import API_SERVER
+from tests.commands import ROOT
 from tests.conformance.outages.clusters import KEEPING, read
 
 FAILING = [manner for manner in Manner if manner is not Manner.PLANNED]
@@ -130,4 +129,6 @@ def test_each_manner_has_a_verb():
 def test_no_code_compares_a_manner_with_a_member():
     comparison = re.compile(r"(?:\bis|\bnot|\bin|\bcase|[=!]=) [(\[{]?Manner\.\w+")
     assert comparison.search("if fault.manner in (Manner.RESET, Manner.SILENT):")
-    assert [file.name for file in Path(outages.__file__).parent.rglob("*.py") if comparison.search(file.read_text())] == []
+    files = [file for name in ("outages", "failover_search", "sweep_inputs") for file in ROOT.glob(f"conformance/{name}/**/*.py")]
+    assert files
+    assert [file.name for file in files if comparison.search(file.read_text())] == []
