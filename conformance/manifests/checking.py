@@ -1,9 +1,10 @@
 """The entry point of `kubeproof manifests`: from the settings to one `Result` per application and event.
 
 `prepare_applications` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
-kustomization, or a set of plain files. Each one is paired with its deployed version (`discovery`, or `base` for a pull request),
-rendered, and read into a `Problem` (`reading`). When all have been read, `searches` hands each to `explanations`, which
-explores it and explains the findings. If there are several applications, invalid input in one does not stop the others.
+kustomization, or a set of plain files. Each one is paired with its deployed version (`applications/discovery.py`, or
+`pull_requests/base.py` for a pull request), rendered, and read into a `Problem` (`reading/`). When all have been read,
+`planning/searches.py` hands each to `explanations/`, which explores it and explains the findings. If there are several
+applications, invalid input in one does not stop the others.
 """
 
 from __future__ import annotations

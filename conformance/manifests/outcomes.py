@@ -214,14 +214,14 @@ class Note(NamedTuple):
 
 
 class Loss(NamedTuple):
-    """A property that fails for one object in a way that is only a note: see losses.py."""
+    """A property that fails for one object in a way that is only a note: see model/losses.py."""
 
     property: str
     subject: Ref
     reason: str
     """A sentence about the subject, without its name."""
     rolling: tuple[Ref, ...] = ()
-    """The Deployments whose default rollout causes it, if one does. It then gets a warning: see default_rollouts.py."""
+    """The Deployments whose default rollout causes it, if one does. It then gets a warning: see model/default_rollouts.py."""
 
 
 @dataclass(frozen=True, slots=True)

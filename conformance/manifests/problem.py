@@ -1,8 +1,8 @@
 """`Problem`, the input of the search behind `kubeproof manifests`: the user's objects and the options that affect verdicts.
 
-`reading` builds it from the files, and `exploration` consumes it. It is self-contained and can be pickled, so that worker
-processes need no access to the files. With `--from`, it also has the deployed version, and the side effects of applying the new
-one (`Change`).
+`reading/` builds it from the files, and `planning/exploration.py` consumes it. It is self-contained and can be pickled, so that
+worker processes need no access to the files. With `--from`, it also has the deployed version, and the side effects of applying
+the new one (`Change`).
 """
 
 from __future__ import annotations
@@ -77,7 +77,7 @@ class Problem:
     """Decides the random walks that follow an unfinished search."""
     change: Change = Change()
     forbidden: tuple[str, ...] = ()
-    """The hazards of traffic.py that are violations, and not notes."""
+    """The hazards of review/traffic.py that are violations, and not notes."""
     strict: bool = False
     """Whether a loss that no placement avoids is a violation."""
     release: Release = DEFAULT_RELEASE
@@ -114,7 +114,7 @@ class Problem:
     minor: int | None = None
     """The cluster's minor version, if `release` only stands in for it. Pod Security follows that version."""
     scales_up: bool = False
-    """Whether events also start from the larger sizes that autoscalers may choose (autoscaled.py)."""
+    """Whether events also start from the larger sizes that autoscalers may choose (planning/autoscaled.py)."""
     is_further_size: bool = False
     """Whether it has one of those sizes. There are many of them, so even a few pods are counted rather than searched."""
     settled: tuple[tuple[str, str, Ref | None, str], ...] = ()

@@ -3,9 +3,9 @@
 The built-in properties are decided with all of them, except for stale budgets and running Jobs (`search/orders.py`). For an
 invariant there are three cases:
 
-- `LIFTED`: its search does without the simplification, as far as it reads the fields (`detail.py`).
+- `LIFTED`: its search does without the simplification, as far as it reads the fields (`model/detail.py`).
 - `BLINDING`: no search has the real values. If it reads one of the fields, it is `unknown` (`search/blind_spots.py`).
-- `OTHERS`: they omit steps, or lose nothing. A result names the limits on which it rests (`caveats.py`).
+- `OTHERS`: they omit steps, or lose nothing. A result names the limits on which it rests (`results/caveats.py`).
 """
 
 from __future__ import annotations

@@ -9,7 +9,7 @@ whatever takes a further pod is still found. There is no excess, and the budget 
 
 - one of its workloads rolls out and is no Deployment, or takes more than 25 % of its replicas;
 - it is shared, and an autoscaled workload may take a percentage above 25 %, even if this size rounds that down to the default:
-  `sizes` looks at each workload alone, and so may omit the sizes at which they exceed the budget together;
+  `planning/sizes.py` looks at each workload alone, and so may omit the sizes at which they exceed the budget together;
 - the new replicas are too few for the budget;
 - the rollout resets the replicas of an autoscaler to a number outside its range, or would keep the budget without that reset;
 - one of its pods is being preempted (`properties`).

@@ -5,8 +5,8 @@ of `maxUnavailable: 1` would not help anyone. Such a *loss* is outside the claim
 pod whose volume fails together with its node, and a pod of a StatefulSet, which is not replaced on a dead node.
 
 Anything worse than the best placement is still a violation, so a note hides nothing that could be avoided. The properties get
-their lowered thresholds from `find_floors` and `find_tied_claims`, and `conclusions` calls `find_loss` on the remaining
-violations.
+their lowered thresholds from `find_floors` and `find_tied_claims`, and `results/conclusions.py` calls `find_loss` on the
+remaining violations.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Runs the searches of `kubeproof manifests` for one problem, and returns one `Outcome` per event.
 
 Each starting point (`starts`, `autoscaled`) has a `plan` of `tasks`, which can run in parallel. They run in `rounds` of growing
-effort, so that a hard group does not delay the easy ones. `conclusions` merges their results. A property that remains undecided
-is `unknown`.
+effort, so that a hard group does not delay the easy ones. `results/conclusions.py` merges their results. A property that remains
+undecided is `unknown`.
 """
 
 from __future__ import annotations

@@ -94,7 +94,7 @@ class Acceptance(NamedTuple):
 
 @dataclass(slots=True)
 class Usage:
-    """What a run has read, and which acceptances have covered something in it (unneeded.py)."""
+    """What a run has read, and which acceptances have covered something in it (results/unneeded.py)."""
 
     objects: set[Ref] = field(default_factory=set)
     annotated: list[Acceptance] = field(default_factory=list)

@@ -1,6 +1,6 @@
 """`AppVersion`: one version of an application, with an index of what it provides and what its pods need.
 
-`changing`, `resolving`, `ordering` and `fields` read it. They run before the search, which knows no ConfigMaps and no Secrets.
+`changing` and `review/` read it. They run before the search, which knows no ConfigMaps and no Secrets.
 """
 
 from __future__ import annotations

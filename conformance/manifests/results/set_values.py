@@ -1,7 +1,7 @@
 """Hides the values of `--set` that a chart has put into fields which are otherwise shown, such as labels and images.
 
 `checking` passes each result through `SetValues.conceal`, and `explanations` each Run through `SetValues.replace`. The search
-itself has the true values. Errors of reading come before there are objects, so `hidden_values` takes care of those.
+itself has the true values. Errors of reading come before there are objects, so `reading/hidden_values.py` takes care of those.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ Secrets come from operators, and accounts from other repositories, so such a nam
     a change adds the name, or moves to a Secret from elsewhere         a warning
     none of these                                                       an assumption
 
-`changing` covers the objects that a change removes, and `ordering` those that come too late.
+`reading/changing.py` covers the objects that a change removes, and `ordering` those that come too late.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 An `Operator` has what all tests of a campaign share, and an `OperatorTest` what is specific to one. A `Fault` happens either
 during a step or at a `Point`, which identifies one request across runs. For example, `kill-after 2 create pods default/web-*
-#1` kills the operator after it creates the first such pod in step 2. faults.py describes each kind of fault.
+#1` kills the operator after it creates the first such pod in step 2. faults/faults.py describes each kind of fault.
 
 All are plain values, so that they can be sent to worker processes.
 """
@@ -69,14 +69,14 @@ NEEDING_REPAIR: tuple[FaultKind, ...] = ("edit-child", "delete-child", "reuse-na
 DETOURS: tuple[FaultKind, ...] = (*NEEDING_REPAIR, "delete-namespace", "resync")
 """The events that leave the plan. A test ends with their step, and the plan's invariants do not apply to it."""
 EVENTS: tuple[FaultKind, ...] = (*DETOURS, "foreground", *LASTING_ERRORS)
-"""What happens in clusters every day (events.py)."""
+"""What happens in clusters every day (faults/events.py)."""
 READS = ("get", "list")
 PAUSES: tuple[FaultKind, ...] = ("pause", "freeze")
 """The faults that leave a former leader."""
 FAILOVERS: tuple[FaultKind, ...] = ("kill-before", "kill-after", "outage", *PAUSES)
 """The faults that hit one replica of any program. If that is elected, a standby takes over."""
 CUTS: tuple[FaultKind, ...] = ("lease-hangs", "lease-fails", "lease-lost")
-"""The faults that cut the leader off from its lock (partition.py)."""
+"""The faults that cut the leader off from its lock (faults/partition.py)."""
 OF_LEADERSHIP: tuple[FaultKind, ...] = ("standby", "handover", *CUTS)
 """The faults that only an elected program gets (leadership.py). A test with one of them has no other fault."""
 ANY_NAME = "*"
@@ -85,7 +85,10 @@ LOOPBACK = "127.0.0.1"
 NODE = "node-1"
 """The address and the node of each pod of the operator."""
 REFERENCE = "kubeproof-reference"
-"""The first word of the command that runs the reference (in_process.py). The others are as in `Operator.replaces`, and flags."""
+"""The first word of the command that runs the reference (control_plane/in_process.py).
+
+The others are as in `Operator.replaces`, and flags.
+"""
 
 
 class Selection(NamedTuple):
@@ -127,7 +130,7 @@ class Step(NamedTuple):
 
 
 class OwnContainer(NamedTuple):
-    """The container of the operator's workload for which the command stands in (container.py)."""
+    """The container of the operator's workload for which the command stands in (sandbox/container.py)."""
 
     workload: Manifest
     name: str
@@ -152,8 +155,8 @@ class OwnContainer(NamedTuple):
 class Operator(NamedTuple):
     """An operator, and what all its tests share.
 
-    `command` and `environment` may contain placeholders (environment.py). `service_account` is NAMESPACE/NAME; without one the
-    operator is the administrator. `images` say how containers behave. `directory` is where the command runs.
+    `command` and `environment` may contain placeholders (sandbox/environment.py). `service_account` is NAMESPACE/NAME; without
+    one the operator is the administrator. `images` say how containers behave. `directory` is where the command runs.
     """
 
     command: tuple[str, ...]
@@ -180,7 +183,7 @@ class Operator(NamedTuple):
     older: tuple[str, ...] = ()
     """The command of an earlier version, with which the tests of the fault `upgrade` begin."""
     script: str = ""
-    """The name of the script whose actions are the steps, if any (scripts.py)."""
+    """The name of the script whose actions are the steps, if any (control_plane/scripts.py)."""
     container: OwnContainer | None = None
     flags_for_cuts: tuple[str, ...] = ()
     """Further arguments in the tests that wait for a lock to expire. They shorten its duration."""
@@ -303,7 +306,7 @@ class OperatorTest(NamedTuple):
     overlaps: bool = False
     """Whether an upgrade starts the new version while the older one is leader."""
     lag_s: float = 0.0
-    """If the first fault is a lasting lag, how long that goes on after the operator has become silent (lags.py)."""
+    """If the first fault is a lasting lag, how long that goes on after the operator has become silent (timing/lags.py)."""
     peers: int = 0
     """How many further replicas of a program without an election are active from the first step on."""
     omitted: str | None = None

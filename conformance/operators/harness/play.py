@@ -1,8 +1,8 @@
 """Executes one operator test: starts the operator, takes the plan's steps, injects the faults, and waits for convergence.
 
-runner.py creates a `Execution` for each test, and takes its `Record` afterwards. lock_step.py moves the individual requests and
-events; this module decides what happens next. Faults that take a while have modules of their own: overlap.py, partition.py,
-shutdown.py and other_party.py.
+runner.py creates an `Execution` for each test, and takes its `Record` afterwards. timing/lock_step.py moves the individual
+requests and events; this module decides what happens next. Faults that take a while have modules of their own: faults/overlap.py,
+faults/partition.py, faults/shutdown.py and faults/other_party.py.
 
 After a step, the cluster runs until it is at *rest*: the operator is silent, and the built-in components have no work. The
 operator may still act on a timer. So a step has *converged* only when its state is the expected one, or when nothing has

@@ -1,7 +1,7 @@
 """The output types of the operator harness: everything that was observed in one test.
 
 A `Record` has the converged state after each step, every write with its author, a timeline of faults and log lines, and the
-reason why the test ended. The oracles check it, faults.py derives further tests from it, and reports quote it. It consists of
+reason why the test ended. The oracles check it, faults/ derives further tests from it, and reports quote it. It consists of
 plain values, so that a worker process can return it.
 
 `OnlineChecker` is the callback through which the caller can end a step or a test early.

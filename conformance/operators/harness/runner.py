@@ -1,7 +1,7 @@
 """The entry point of the operator harness: `Harness.run` takes one test and returns its record.
 
-A `Harness` holds what the tests of one worker share: the snapshot of the cluster after the setup (preparation.py), the TLS
-context, the runtime for pods, and the watchdog. Each test gets a fresh cluster, event loop and temporary folder, and is
+A `Harness` holds what the tests of one worker share: the snapshot of the cluster after the setup (control_plane/preparation.py),
+the TLS context, the runtime for pods, and the watchdog. Each test gets a fresh cluster, event loop and temporary folder, and is
 executed by play.py.
 """
 

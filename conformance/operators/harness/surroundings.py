@@ -2,7 +2,7 @@
 
 By default it runs in a private network. `--stub 5432=COMMAND` lets a command respond on that port of every pod, and `--stub
 db:5432=localhost:6000` forwards one pod or Service to a server of the user's. `--network host` turns the isolation off.
-network.py and stubs.py put these settings into effect.
+sandbox/network.py and sandbox/stubs.py put these settings into effect.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """The process in which kubeproof runs.
 
-interruption.py, children.py and orphans.py end it together with all that it has started, such as the user's fault_commands.py.
-collector.py throttles the garbage collector. platforms.py and extras.py say what an installation lacks, and internal_errors.py
-reports our own bugs.
+- interruption.py, children.py and orphans.py end it together with all that it has started.
+- fault_commands.py runs the commands with which a user causes faults.
+- collector.py throttles the garbage collector.
+- platforms.py and extras.py say what an installation lacks, and internal_errors.py reports our own bugs.
 """

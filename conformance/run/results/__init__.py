@@ -1,6 +1,7 @@
 """The result of every engine.
 
-Engines report findings.py, gaps.py and demands.py, each with its place.py. From these, decision.py derives the verdict.py of a
-result.py, whose other fields are its details/. machine.py tells the faults of the machine from errors of the input, and
-features.py has what a result says about a partial implementation.
+- findings.py, gaps.py and demands.py define what engines report, and place.py where it is in the input.
+- decision.py derives the verdict (verdict.py) from these, and makes the result (result.py). details/ has its other fields.
+- machine.py tells the faults of the machine from errors of the input.
+- features.py has what a result says about a partial implementation.
 """

@@ -3,7 +3,7 @@
 A client cannot observe what a controller remembers, such as its expectations and timers. So a row lists each state that permits
 other writes. Three controllers are missing:
 
-- The namespace controller deletes everything in a terminating namespace, which actors.py decides without a sync.
+- The namespace controller deletes everything in a terminating namespace, which trace/actors.py decides without a sync.
 - The controller of quotas creates and deletes nothing. reference.py compares its amounts.
 - The check of the nodes' health reads their Leases, which no trace has.
 """

@@ -4,8 +4,8 @@ A watch shows no requests, and another implementation may split its work differe
 creation with its content, a deletion, a new condition, and the size of a ReplicaSet. Any other field counts at rest
 (reference.py). Where Kubernetes leaves a choice, the reference is steered to the one that the cluster has made.
 
-A partial implementation (completion.py) need not keep the pace of Kubernetes. Its write is wrong only if the reference makes one
-of the same sort, but with another content or victim.
+A partial implementation (trace/completion.py) need not keep the pace of Kubernetes. Its write is wrong only if the reference
+makes one of the same sort, but with another content or victim.
 
 The result names each field of a new object that only admission can explain, since a controller may have set that field too.
 Tolerations, volumes, resources and the other fields that default admission plugins add are allowed without being named.

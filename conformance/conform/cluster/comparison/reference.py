@@ -3,7 +3,8 @@
 Kubernetes does not sync after every change. For example, the EndpointSlice controller reads the zone of a node, but does not
 watch it. So a state is also right if it was right without the last changes that do not wake its controller.
 
-A partial implementation (completion.py) is held only to what clients rely on, and not to the pace or the tidiness of Kubernetes.
+A partial implementation (trace/completion.py) is held only to what clients rely on, and not to the pace or the tidiness of
+Kubernetes.
 
 A controller that a quota may have refused need not try again until its workload changes, because it may be backing off.
 """

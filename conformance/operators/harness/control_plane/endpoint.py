@@ -1,7 +1,7 @@
 """The HTTPS endpoint that one replica of the operator takes for its API server.
 
 It speaks the protocol of `kubeproof serve`, but decides nothing. Each request is parked as a `Call` until the harness serves
-it, and the events of each watch wait in a `Stream` until the harness delivers them (lock_step.py). That gives the harness
+it, and the events of each watch wait in a `Stream` until the harness delivers them (timing/lock_step.py). That gives the harness
 control over their order, and a place to inject errors and lag.
 """
 

@@ -1,6 +1,6 @@
 """Sends the requests of the *other party*: a person or a program that changes objects besides the user and the operator.
 
-play.py decides when. children.py and steps.py make the edits.
+play.py decides when. children.py and control_plane/steps.py make the edits.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Plays the clean shutdown of a replica: it gets SIGTERM, is served until it exits, and is killed if that takes too long.
 
-The patience of the test stands for the grace period of the pod. election.py checks what a leader writes after its release.
+The patience of the test stands for the grace period of the pod. replicas/election.py checks what a leader writes after its
+release.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """Forwards one request of the operator to the test's API server, and instruments it.
 
-lock_step.py decides when a request is served, and this module how. It adds the service account's token, serves a stale list or
-an expired watch if a fault requires that, and finds out whether the request's write is the point of a fault. It also notes what
-the requests reveal about the operator: its milestones of startup, and what RBAC denies it. election.py gets the writes of locks.
+timing/lock_step.py decides when a request is served, and this module how. It adds the service account's token, serves a stale
+list or an expired watch if a fault requires that, and finds out whether the request's write is the point of a fault. It also
+notes what the requests reveal about the operator: its milestones of startup, and what RBAC denies it. election.py gets the writes
+of locks.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Detects whether a set of OS processes is idle, that is, whether all their threads are asleep.
 
-The harness must know when an unmodified operator has finished reacting to an event (idleness.py). A fixed delay would be slow,
-and wrong on a busy machine. On Linux, `ThreadProbe` reads each thread's scheduler state from /proc. A thread that waits for a
-processor counts as active, so the result does not depend on the load. Elsewhere, `SamplingProbe` checks that the processor time
+The harness must know when an unmodified operator has finished reacting to an event (timing/idleness.py). A fixed delay would be
+slow, and wrong on a busy machine. On Linux, `ThreadProbe` reads each thread's scheduler state from /proc. A thread that waits for
+a processor counts as active, so the result does not depend on the load. Elsewhere, `SamplingProbe` checks that the processor time
 has stopped growing.
 """
 

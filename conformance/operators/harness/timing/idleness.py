@@ -1,8 +1,8 @@
 """Waits until the operator's processes are quiescent: they can do nothing more until the harness acts.
 
-The lock-step loop calls this between its actions. The processes are idle if all their threads sleep (activity.py), and neither
-they nor the harness's event loop have made progress during that check. Limits on processor time cover an operator that computes
-in the background, or never stops.
+The lock-step loop calls this between its actions. The processes are idle if all their threads sleep (sandbox/activity.py), and
+neither they nor the harness's event loop have made progress during that check. Limits on processor time cover an operator that
+computes in the background, or never stops.
 """
 
 from __future__ import annotations

@@ -388,7 +388,7 @@ class LockStep:
         response = outcome.result
         assert isinstance(response, Response)
         is_usual = response.code < 400 or (response.code, call.request.method) == (404, "GET") or response.code == 501
-        is_in_campaign = replica.role != "leader" and self._service.is_background(call)  # election.py lets these fail.
+        is_in_campaign = replica.role != "leader" and self._service.is_background(call)  # replicas/election.py lets these fail.
         if not (is_usual or is_in_campaign or replica.is_killed):
             self._log.note("error", f"{_name_call(call)}: {response.code} {message_of(response)}", replica)
         self._service.respond(replica, call, outcome.number, response)

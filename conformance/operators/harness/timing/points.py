@@ -1,8 +1,8 @@
 """Gives each write of the operator a name that is stable across runs, so that a fault can target it.
 
 Such a name is a `Point`: step, verb, resource, object and ordinal, as in "the second creation of a pod `web-*` in step 1".
-Generated suffixes, template hashes and timestamps in the object's name are replaced by `*`. During a test, service.py asks
-`Points` before each write whether one of the test's faults is due there.
+Generated suffixes, template hashes and timestamps in the object's name are replaced by `*`. During a test, replicas/service.py
+asks `Points` before each write whether one of the test's faults is due there.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Records the operator's API requests under stable names, so that a fault can be injected just before any of them.
 
 points.py does this for writes that take effect. The faults `fail-read`, `next-step` and `touch` can also hit reads and writes
-that change nothing, so this module names a request before it is served. races.py derives tests from the requests of fault-free
-runs, and during a test lock_step.py asks here whether a fault is due.
+that change nothing, so this module names a request before it is served. faults/races.py derives tests from the requests of
+fault-free runs, and during a test lock_step.py asks here whether a fault is due.
 """
 
 from __future__ import annotations

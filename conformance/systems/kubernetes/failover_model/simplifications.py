@@ -8,7 +8,7 @@ There are five groups:
 - `REMOVAL` only omits states. So a violation is real, but an invariant that is not violated is `unknown` (`explain_omission`).
   The same goes for one that may depend on the `LIST_ORDER`.
 - The `UNOBSERVABLE` ones change no field, or none in a way on which a true invariant can depend.
-- The `LIMITS` omit steps of a real cluster. A result names those that may have omitted one in its search (`limits`).
+- The `LIMITS` omit steps of a real cluster. A result names those that may have omitted one in its search (`checks/limits.py`).
 
 The manual's table is made of `SIMPLIFICATIONS`, and tests/conformance/systems/kubernetes/failover_model/test_failover_states.py
 looks for differences that are not declared here.

@@ -1,8 +1,8 @@
 """The entry point of `kubeproof explore failover`: validates its settings and builds the explorer's model.
 
-`model` combines a workload (`workloads`), the ordinary transitions (`steps`), some kinds of fault (`faults`) and the
-`properties`. The explorer gets the whole cluster as a single component, `Cluster`. Some settings select the slower model in
-`informers` instead, which keeps the caches of each process.
+`model` combines a workload (`setup/workloads.py`), the ordinary transitions (`transitions/steps.py`), some kinds of fault
+(`transitions/faults.py`) and the `properties`. The explorer gets the whole cluster as a single component, `Cluster`. Some
+settings select the slower model in `informers` instead, which keeps the caches of each process.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 A state has only what components act on: its pods have one dummy container, and all are in one namespace. `Observer` gives them
 the namespace, labels and containers of the `originals` instead. A status is the stored one if the search keeps what its
-invariants read (`fidelity`). Only a goal of stepping by hand, and a Run of the first revision, get counts of the present pods.
+invariants read (`setup/fidelity.py`). Only a goal of stepping by hand, and a Run of the first revision, get counts of the present
+pods.
 """
 
 from __future__ import annotations

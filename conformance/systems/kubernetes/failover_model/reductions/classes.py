@@ -1,4 +1,4 @@
-"""Treats equal pods as a class in a reduced search, where `symmetry` would try their permutations.
+"""Treats equal pods as a class in a reduced search, where `states/symmetry.py` would try their permutations.
 
 Two pods are in one class if swapping their names changes no object. If the delays also mention them in the same places, the swap
 changes nothing in the state. A controller that deletes some pods of such a class then needs to delete only the first ones, since

@@ -83,7 +83,7 @@ def _is_scaled_to_zero(item: Item) -> bool:
 
 
 def drop_unread_counts(body: Object) -> Object:
-    """Remove from a status update the counters that states do not keep anyway (see `items`)."""
+    """Remove from a status update the counters that states do not keep anyway (see `states/items.py`)."""
     return body | {"status": {name: value for name, value in body["status"].items() if name not in UNREAD_COUNTS}}
 
 

@@ -2,8 +2,8 @@
 
 A kubelet does the same for `pod-3` on `node-1` as for `pod-0` on `node-0`, but the memoization in `dialogue` would treat these
 as different inputs. `Aliases` sits between a sync and the state. It numbers the tokens (the names of pods and nodes, see
-`items`) in the order in which the sync meets them, and translates the sync's requests back. This is sound because no component
-depends on these names.
+`states/items.py`) in the order in which the sync meets them, and translates the sync's requests back. This is sound because no
+component depends on these names.
 """
 
 from __future__ import annotations

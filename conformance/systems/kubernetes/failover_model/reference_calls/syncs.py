@@ -2,8 +2,8 @@
 
 A *task* is one key of one component, such as the ReplicaSet controller's key `web`. `Syncs` lists the tasks of a state, runs
 each through the code of `impl/` (`components`), and returns the `Effect`s of those that change something. A sync can run with
-an up-to-date cache (`list_fresh`), with a stale one (`list_stale`), or with a lost response (`failed`). `steps` and `faults`
-turn the results into transitions.
+an up-to-date cache (`list_fresh`), with a stale one (`list_stale`), or with a lost response (`failed`). `transitions/steps.py`
+and `transitions/faults.py` turn the results into transitions.
 
 Running `impl/` is slow, so syncs are memoized in layers: by the objects that concern the component (`scopes`), by what it
 asks its cache for and the objects that it writes to (`dialogue`), by the responses alone, and up to the names of pods and nodes

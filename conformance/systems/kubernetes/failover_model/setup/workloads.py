@@ -76,7 +76,7 @@ class Workload:
     deletions_min = 0
     scalings_min = 0
     allows_shortcuts = True
-    """Whether nothing depends on its terminating pods, or on the absence of a pod, as shortcuts.py assumes."""
+    """Whether nothing depends on its terminating pods, or on the absence of a pod, as reductions/shortcuts.py assumes."""
 
     def __init__(self, given: Given = Given()) -> None:  # noqa: B008 (it is immutable)
         self.given = given

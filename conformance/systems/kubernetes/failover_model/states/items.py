@@ -65,7 +65,7 @@ class Item:
     node: str
     """The node of a pod or of its containers."""
     key: str
-    """What identifies an object in a state. That of a request (server.py) is the key of its target."""
+    """What identifies an object in a state. That of a request (reference_calls/server.py) is the key of its target."""
     _renamed: dict[tuple[str, ...], Item]
 
     def __new__(cls, text: str) -> Item:

@@ -42,7 +42,7 @@ class Delay(NamedTuple):
     """Old data that can still take effect. There are three forms:
 
     - A stale cache has a `collection`. Its `items` are old versions of the task's objects in that collection. For its
-      `backlog`, see `expectations`.
+      `backlog`, see `transitions/expectations.py`.
     - A backup has the holder BACKUP. Its `items` are all objects that were stored at the time.
     - Otherwise the `items` are the requests of a sync that have not reached the API server yet.
     """
@@ -76,9 +76,10 @@ class Past(NamedTuple):
     """History variables: what has happened that the objects do not reveal.
 
     `former` has the kinds of process of which a former leader is still active. `successes` counts the containers that have
-    exited with code 0. `sizes` are those to which users have scaled the workload, in order. For `idle`, see `work_queue`.
-    `has_left_dependents` says that an owner was removed while pods still referred to it. For `roster`, see `maintenance`.
-    `withdrawn_size` is the largest size from which a leader with a stale cache has scaled down a Deployment's new ReplicaSet.
+    exited with code 0. `sizes` are those to which users have scaled the workload, in order. For `idle`, see
+    `checks/work_queue.py`. `has_left_dependents` says that an owner was removed while pods still referred to it. For `roster`,
+    see `transitions/maintenance.py`. `withdrawn_size` is the largest size from which a leader with a stale cache has scaled down
+    a Deployment's new ReplicaSet.
     """
 
     former: tuple[str, ...] = ()

@@ -1,8 +1,8 @@
 """Carries the delays of a state of the failover model over to the next state.
 
-A step outdates the copies that delays have of the objects which it changes, and renames pods and nodes (both in `state`). Then
-some delays can no longer change anything, and are dropped (`reductions`), or they lag by more than the bound. Nearly every
-transition goes through here, so each stage is memoized by the little that it depends on.
+A step outdates the copies that delays have of the objects which it changes, and renames pods and nodes (both in
+`states/state.py`). Then some delays can no longer change anything, and are dropped (`reductions/`), or they lag by more than the
+bound. Nearly every transition goes through here, so each stage is memoized by the little that it depends on.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Applies the writes of a step to a state of the failover model.
 
 An `Effect` is a diff: the objects that a step removes and adds. It does not depend on the untouched objects, so many states
-share it. `Outcomes` applies an effect, drops what no longer matters (`reductions`, `shortcuts`), and gives pods and nodes their
-canonical names (`symmetry`).
+share it. `Outcomes` applies an effect, drops what no longer matters (`reductions/`), and gives pods and nodes their canonical
+names (`states/symmetry.py`).
 
 Renaming is the expensive part, and concerns only the objects that mention a pod or a node. So these `named` objects and the
 other, `plain` ones are processed and cached separately.

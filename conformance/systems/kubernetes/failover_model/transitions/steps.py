@@ -8,8 +8,8 @@ budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allo
 - A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP). After
   that sync the cache is up to date, unless it only advances as far as the `expectations` need.
 
-`Steps.generate_moves` enumerates these for a state. It makes a `Plan` of each from the syncs in `syncs`, and applies it with
-`effects`. `column_steps` calls the same functions for many states at once.
+`Steps.generate_moves` enumerates these for a state. It makes a `Plan` of each from the syncs in `reference_calls/syncs.py`, and
+applies it with `effects`. `column_steps` calls the same functions for many states at once.
 """
 
 from __future__ import annotations
@@ -195,7 +195,7 @@ class Settings(NamedTuple):
     """The parameters of the cluster and of the search.
 
     `keepers` are the holders, other than leaders, that can keep old objects before a fault: a stale API server or a backup.
-    `allowed` names the budgets that do not start at 0. For `has_shortcuts`, see `shortcuts`. With
+    `allowed` names the budgets that do not start at 0. For `has_shortcuts`, see `reductions/shortcuts.py`. With
     `has_node_faults`, a kubelet that loses its connection takes from the budget of faults once that of outages is used up.
     """
 

@@ -1,7 +1,7 @@
 """What users can do in the failover model: delete or evict a pod, and update, scale or delete a workload.
 
-Each function returns an `Operation`: the API request, and the budget that limits how often it can happen. `workloads` chooses
-the operations that apply to a workload, and `steps` interleaves them with the controllers' syncs.
+Each function returns an `Operation`: the API request, and the budget that limits how often it can happen. `setup/workloads.py`
+chooses the operations that apply to a workload, and `steps` interleaves them with the controllers' syncs.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Finds and fills the references that a rendered chart leaves blank, such as the name of a Secret that its user must create.
 
-Unlike other placeholders (placeholders.py), they are filled in the objects: a value such as `existingSecret` also switches
-templates on and off.
+Unlike other placeholders (mending/placeholders.py), they are filled in the objects: a value such as `existingSecret` also
+switches templates on and off.
 """
 
 from __future__ import annotations

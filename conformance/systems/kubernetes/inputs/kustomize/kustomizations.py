@@ -1,8 +1,8 @@
 """Lists the files, folders and URLs that a kustomization loads, without running kustomize.
 
-`read_parts` follows a kustomization.yaml through its bases, components, patches and plugins. `applications` uses the result to
-tell overlays from their bases, and to avoid checking their files again as plain manifests. `rendering` uses it to trace
-rendered objects back to their files, and `remote_parts` to download bases. A URL that it misses is not requested, since
+`read_parts` follows a kustomization.yaml through its bases, components, patches and plugins. `repository/applications.py` uses
+the result to tell overlays from their bases, and to avoid checking their files again as plain manifests. `rendering` uses it to
+trace rendered objects back to their files, and `remote_parts` to download bases. A URL that it misses is not requested, since
 kustomize runs offline.
 """
 

@@ -1,7 +1,7 @@
 """Compares the version of a chart with a range such as `^1.2` or `>=1.0.0 <2`, in the syntax of Helm's Masterminds/semver.
 
-`charts` uses it to choose among the versions of a chart. A prerelease satisfies only a range that names one, and a range that is
-not understood is satisfied by nothing, so a doubt ends in `unknown` rather than in the wrong chart.
+`helm/charts.py` uses it to choose among the versions of a chart. A prerelease satisfies only a range that names one, and a range
+that is not understood is satisfied by nothing, so a doubt ends in `unknown` rather than in the wrong chart.
 """
 
 from __future__ import annotations
