@@ -53,6 +53,7 @@ from kubeproof.models.typed_store.decisions import Actor, Freshness, Guard, Miss
 from kubeproof.models.typed_store.favours import Favour, add_rivals, find_favours, list_rivals, list_unset_fields
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.overtaking import can_be_overtaken, list_survivors
+from kubeproof.models.typed_store.proof.induction import share_lemmas
 from kubeproof.models.typed_store.proof.queries import Query
 from kubeproof.models.typed_store.remedies import Remedy, find_remedy
 from kubeproof.models.typed_store.replay import History
@@ -86,7 +87,8 @@ def prove_design(
     names = [*claims, STOPS_WRITING, EVERY_ACTION]
     if wanted not in (None, *names):
         raise InvalidInput(subject, None, f"--property: {explain_unknown_value(str(wanted), names)}")
-    return [attempt.conclude(subject) for attempt in _DesignProof(file, opinion, forbidden).run(wanted)]
+    with share_lemmas():
+        return [attempt.conclude(subject) for attempt in _DesignProof(file, opinion, forbidden).run(wanted)]
 
 
 def _reject(file: DesignFile, origin: Origin, problem: str) -> InvalidInput:

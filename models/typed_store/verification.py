@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 
 from kubeproof.models.typed_store.decisions import Property, Step
 from kubeproof.models.typed_store.outline import Outline
-from kubeproof.models.typed_store.proof.induction import Proof, Prover
+from kubeproof.models.typed_store.proof.induction import Proof, Prover, ask_no_opinion
 from kubeproof.models.typed_store.proof.queries import Effort, Query
 from kubeproof.models.typed_store.replay import History
 from kubeproof.models.typed_store.search.bits import Scope
@@ -34,7 +34,7 @@ class Verification:
         self,
         outline: Outline,
         wanted: Sequence[Step],
-        on_proof: Callable[[Query], None] = lambda _: None,
+        on_proof: Callable[[Query], None] = ask_no_opinion,
         hazards: Collection[str] = (),
     ) -> None:
         self._hazards = hazards

@@ -14,6 +14,7 @@ from kubeproof.models.typed_store.convergence.stalls import Stall, confirm_stall
 from kubeproof.models.typed_store.decisions import Decision, Property, Step
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.processes import list_clashes
+from kubeproof.models.typed_store.proof.induction import ask_no_opinion
 from kubeproof.models.typed_store.proof.queries import Query
 from kubeproof.models.typed_store.replay import History
 from kubeproof.models.typed_store.search.bits import Scope
@@ -31,7 +32,7 @@ A thorough proof that fails takes much longer than the whole search, so it comes
 class Convergence:
     """The work on one design. If a time limit interrupts it, the attributes have what is known so far."""
 
-    def __init__(self, outline: Outline, on_proof: Callable[[Query], None] = lambda _: None) -> None:
+    def __init__(self, outline: Outline, on_proof: Callable[[Query], None] = ask_no_opinion) -> None:
         self._outline = outline
         self._on_proof = on_proof
         self.stops_writing = False

@@ -10,4 +10,5 @@ instances only for the versions that the solver's current model uses, the neares
 
 - symbols.py has the vocabulary, and steps.py says in it what a run is. Only these, and the choices in lemmas.py, are trusted.
 - queries.py adds instances. lemmas.py has the lemmas with their obligations, and induction.py the proof of a property.
+- Variants of a design share the proofs of lemmas. That also trusts induction.py to compare all premises of such a proof.
 """

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 import z3
@@ -14,6 +16,7 @@ from kubeproof.models.logic.formulas import Formula
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.models.logic.z3_terms import Made, negation
 from kubeproof.models.typed_store.decisions import Guard, Property, Step
+from kubeproof.models.typed_store.kinds import Kind
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.proof.failures import FailedStep, decode_failure
 from kubeproof.models.typed_store.proof.lemmas import Store, add_last_write, list_lemmas
@@ -25,6 +28,26 @@ from kubeproof.models.typed_store.terms import Exists, Variable, Version, walk
 from kubeproof.models.typed_store.translation import YES, Values, all_of, any_of, translate
 
 FOR_LEMMAS = Effort(distance=2, instances=2_000, work=100_000_000)
+
+_shared_lemmas: ContextVar[set[Hashable]] = ContextVar("shared_lemmas")
+
+
+@contextmanager
+def share_lemmas() -> Iterator[None]:
+    """Let the provers within the block omit the lemmas that another one has proven from the same premises.
+
+    Each remedy is tested on a variant of the design, which differs in the writes of few kinds. Without this, each hazard would
+    cost the lemmas of all kinds. Nothing outlives the block, since Z3's results depend on the work that it has done before.
+    """
+    token = _shared_lemmas.set(set())
+    try:
+        yield
+    finally:
+        _shared_lemmas.reset(token)
+
+
+def ask_no_opinion(_query: Query) -> None:
+    """Accept a refuted query without a second solver."""
 
 
 class State:
@@ -117,7 +140,7 @@ class Proof:
 class Prover:
     """Proves the properties of one design. `on_proof` gets each query that was refuted, for a second opinion."""
 
-    def __init__(self, outline: Outline, on_proof: Callable[[Query], None] = lambda _: None) -> None:
+    def __init__(self, outline: Outline, on_proof: Callable[[Query], None] = ask_no_opinion) -> None:
         self._outline = outline
         self._symbols = Symbols(outline)
         self._store = Store(self._symbols)
@@ -211,20 +234,26 @@ class Prover:
 
     def _prove_lemmas(self) -> list[bool]:
         if not self._lemmas_proved:
-            self._lemmas_proved = [self._prove_lemma(query) for query in self._deny_lemmas()]
+            self._lemmas_proved = [each for kind in self._outline.kinds for each in self._prove_lemmas_of(kind)]
         return self._lemmas_proved
 
-    def _deny_lemmas(self) -> Iterator[Query]:
-        for kind in self._outline.kinds:
-            query = Query(self._symbols, self._store.describe)
-            self._store.deny(query, kind)
-            yield query
-        for lemma in self._lemmas:
-            query = Query(self._symbols, self._store.describe)
-            lemma.deny(query)
-            yield query
+    def _prove_lemmas_of(self, kind: Kind) -> list[bool]:
+        denials: list[Callable[[Query], None]] = [partial(self._store.deny, kind=kind)]
+        denials += (lemma.deny for lemma in self._lemmas if lemma.kind is kind)
+        # The queries say what the writers of this kind do, and know nothing of other steps but the lemma of the store.
+        premises = kind, tuple(step.decision for step in self._outline.list_writers(kind)), self._store.summarize()
+        shared = _shared_lemmas.get(set())
+        if (premises, self._on_proof) in shared:
+            return [True] * len(denials)
+        proved = [*map(self._prove_lemma, denials)]
+        if all(proved):
+            # A prover that asks for a second opinion must not rely on a proof that has had none.
+            shared |= {(premises, self._on_proof), (premises, ask_no_opinion)}
+        return proved
 
-    def _prove_lemma(self, query: Query) -> bool:
+    def _prove_lemma(self, deny: Callable[[Query], None]) -> bool:
+        query = Query(self._symbols, self._store.describe)
+        deny(query)
         status = self._refute(query, FOR_LEMMAS)
         if status is Status.REFUTED:
             raise ReadersDisagree("a generated lemma does not follow from the steps of the design")

@@ -7,7 +7,7 @@ That choice is trusted. What the lemma says about the chosen version, and about 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass
 
 import z3
@@ -59,6 +59,13 @@ class Store:
         """Return what is true of each version that was stored."""
         sample, formula = self._templates[version.kind]
         return substitute(formula, sample.term, version.term)
+
+    def summarize(self) -> Hashable:
+        """Return a value that two variants of a design have in common only if this lemma says the same in both."""
+        outline = self._symbols.outline
+        fields = [(kind, *each[kind]) for kind in outline.kinds for each in (self._constant, self._stay_set, self._stay_absent)]
+        values = [(each, *outline.list_texts(each)) for each in outline.list_named_types() if each.choices]
+        return tuple(fields), frozenset(values)
 
     def _state(self, version: AnyVersion) -> Made:
         """The `holder` of a name is chosen among the stored objects that have it."""
