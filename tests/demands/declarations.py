@@ -30,7 +30,7 @@ def list_options():
 
 def list_flags_by_field(options):
     """Return the fields of a class of options for which its own command has a flag, in the singular and in the plural."""
-    package = options.__module__.split(".")[3].removesuffix("_time")  # The timers are flags of `failover`.
+    package = options.__module__.split(".")[3].replace("election_timers", "failover")  # The timers are flags of `failover`.
     parameters = [parameter for name, command in COMMANDS.items() if name.split()[0] == package for parameter in command.params]
     flags = [parameter.opts[0] for parameter in parameters if isinstance(parameter, click.Option)]
     return {*[parameter.name for parameter in parameters], *[flag.removeprefix("--").replace("-", "_") for flag in flags]}
