@@ -494,8 +494,8 @@ def test_the_readme_has_the_numbers_of_a_job_that_passes(capsys):
     readme = (ROOT / "README.md").read_text()
     for printed, quoted in (
         (r"Z3 has proven (\d+) properties", "Z3 proves {} properties"),
-        (r"real clusters can break the assumptions of (\d+) proofs", "assumptions of {} of them"),
-        (r"for (\d+) properties, the proof only repeats", "and {} only repeat"),
+        (r"real clusters can break the assumptions of (\d+) proofs", "assumptions of {} proofs"),
+        (r"for (\d+) properties, the proof only repeats", "and {} proofs only restate"),
     ):
         assert quoted.format(re.search(printed, screen)[1]) in readme
 
