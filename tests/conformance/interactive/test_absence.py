@@ -150,7 +150,7 @@ def test_the_reduced_searches_report_their_progress_and_obey_the_limit(monkeypat
     assert start.find("bound_once", states_max=50).outcome == "limit"
 
 
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_example_has_no_stranded_pod_within_a_tenth_of_the_limit():
     scenario = load_input("failover", [ALL_FAULTS], UserInputs([str(ROOT / "conformance/cli/examples/billing.yaml")]))
     assert Stepper(scenario).start.find("stranded_pod", states_max=search.STATES_MAX // 10).outcome == "unreachable"
