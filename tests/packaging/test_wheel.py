@@ -49,5 +49,5 @@ def test_the_archive_has_the_pages_for_those_who_package_it(dist):
 def test_the_description_has_no_links_into_the_repository(dist):
     with ZipFile(dist / WHEEL) as wheel:
         text = wheel.read(f"{NAME}.dist-info/METADATA").decode()
-    assert "Architecture, contributing and the changelog" in text
+    assert "the architecture, contributing and the changelog" in text
     assert not re.findall(r"\]\((?!https?:)", text)
