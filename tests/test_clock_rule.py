@@ -16,7 +16,7 @@ TIMERS = {
 SUSPECT = re.compile(r"(import|from) (time|datetime|resource|signal|threading)\b|os\.times|check_time|Limits\(|\.set\(")
 """Parsing all other files would only take time."""
 
-WITH_RUNNING_PROGRAMS = ("conform", "envtest", "interactive", "nodes", "operators", "record", "recorders", "serve")
+WITH_RUNNING_PROGRAMS = ("conform", "envtest", "interactive", "nodes", "operators", "record", "raft_instrumentation", "serve")
 EXCEPTIONS = {
     "conformance/run/limits.py": "It implements --time-limit.",
     "conformance/cli/output.py": "It starts the user's time limit.",
