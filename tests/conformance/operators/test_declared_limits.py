@@ -29,9 +29,10 @@ NO_LIMITS = {
         process.DEATH_S replacement.ATTACHER_PERIOD_S rival.OFFSET_S rollout.REPLICAS_MAX rules.SKEW_S scripts.SHORT_LEASE_S
         scripts.SKEW_S states.DAY_S appointments.MARGIN_S reconciles.DOUBLINGS_MAX reconciles.FIRST_DELAY_S
         stage.CALM_FOR_S stage.MINUTE_S stage.STARTED_S""",
-    "it belongs to the check of a finished trace, which `kubeproof check` does too": """
-        failovers.BACKOFF_S periods.LONG_REST_S periods.REST_S periods.SKEW_S preemption.TIED_MAX
-        syncs.CACHES_MAX trace.BRIEF_S""",
+    "it is a tolerance in reading the times of a trace": "periods.SKEW_S trace.BRIEF_S",
+    "it leaves a write uncompared, and the result names the effects of such writes": """
+        failovers.BACKOFF_S preemption.TIED_MAX syncs.CACHES_MAX""",
+    "only `kubeproof check --whole-cluster` uses it, since a test names its rests": "periods.LONG_REST_S periods.REST_S",
 }
 
 
