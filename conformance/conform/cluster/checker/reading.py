@@ -9,8 +9,10 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
-from kubeproof.conformance.conform.cluster.trace.periods import REST_S, has_global_versions, infer_rests
+from kubeproof.conformance.conform.cluster.checker.rests import CONVERGED_RULES
+from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S, REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
+from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.folders import is_folder
 from kubeproof.conformance.run.reading.format import CACHE_LAG, CheckedTrace, LogOptions, Recording, name_profile
@@ -20,6 +22,7 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.settings.names import join_names
@@ -59,6 +62,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     quiet_s = REST_S if options.cache_lag_s is None else options.cache_lag_s
     trace.rests += infer_rests(trace, quiet_s)
     checked = _check_all([trace], release, options, limits)
+    checked.account.gaps += _report_early_end(trace)
     checked.account.used.add(CACHE_LAG)
     checked.account.demands += [_name_skipped(part.path) for part in parts if part.is_chosen and part.path in skipped]
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
@@ -74,6 +78,16 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     if skipped:
         remarks.append(f"skipped, neither watches nor requests: {join_names(skipped)}")
     return checked._replace(remarks=[*remarks, *checked.remarks])
+
+
+def _report_early_end(trace: Trace) -> Iterator[Gap]:
+    """Yield a gap unless the last request is followed by a long rest. `check_trace` reports a trace without any rest."""
+    last_request = max(sent.began for sent in trace.requests)
+    if trace.rests and all(rest.is_short or rest.time <= last_request for rest in trace.rests):
+        reason = "the recording ends before the scheduler and the controllers must have finished their work"
+        fix = f"record for {LONG_REST_S:g} s after your last request and the cluster's last write"
+        properties = (*(rule.id for rule in CONVERGED_RULES), EXPLAINED)
+        yield Gap(GapKind.UNCHECKED, f"{reason}: {fix}", properties)
 
 
 def _name_skipped(path: str) -> Demand:

@@ -330,6 +330,29 @@ def test_check_infers_the_rests_of_a_recording(lines, tmp_path):
     assert "replica_sets_report_their_pods" not in kubeproof.check(tmp_path, whole_cluster=True, cache_lag_s=600).properties
 
 
+@pytest.mark.parametrize(
+    ("is_bound", "wait_s", "verdict"),
+    [(True, 90, "holds"), (False, 90, "violated"), (False, 20, "unknown"), (False, 2, "unknown")],
+)
+def test_a_recording_passes_only_if_the_scheduler_has_had_its_time_after_the_last_step(is_bound, wait_s, verdict, tmp_path):
+    recording = Recording(start_cluster()).step(CREATE_SERVICE).step(create(PODS.path("default"), make_pod(name="p", labels={})))
+    lines = deepcopy(recording.lines)
+    events = [args for action, args in lines if action == "watch"]
+    first_version = int(select(lines, "services")[-1]["metadata"]["resourceVersion"])
+    for args in events:
+        if args["kind"] == "LIST":
+            args["resourceVersion"] = str(first_version - 1)
+    if not is_bound:
+        created = next(args["t"] for args in events if args["stream"] == "a/pods" and args["kind"] == "EVENT")
+        events = [args for args in events if args["t"] <= created]
+    events.append({"t": shift(events[-1]["t"], wait_s), "stream": "a/pods", "kind": "CLOSE"})
+    for name, values in ("watch", events), ("request", [args for action, args in lines if action == "request"]):
+        (tmp_path / f"{name}.ndjson").write_text("".join(json.dumps(args) + "\n" for args in values))
+    outcome = kubeproof.check(tmp_path, whole_cluster=True)
+    assert outcome.verdict == verdict, outcome.text
+    assert ("record for 60 s after your last request" in outcome.text) == (verdict == "unknown")
+
+
 @pytest.mark.parametrize(("lasts_s", "error", "rests"), [(2, None, 1), (2, "status 500", 0), (0.01, None, 0)])
 def test_the_silence_of_a_failing_watch_is_no_rest(lasts_s, error, rests):
     def make_line(kind, seconds, **more):
