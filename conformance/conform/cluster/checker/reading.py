@@ -62,7 +62,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     quiet_s = REST_S if options.cache_lag_s is None else options.cache_lag_s
     trace.rests += infer_rests(trace, quiet_s)
     checked = _check_all([trace], release, options, limits)
-    checked.account.gaps += _report_early_end(trace)
+    checked.account.gaps += _report_early_end(trace, max(quiet_s, LONG_REST_S))
     checked.account.used.add(CACHE_LAG)
     checked.account.demands += [_name_skipped(part.path) for part in parts if part.is_chosen and part.path in skipped]
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
@@ -80,12 +80,14 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     return checked._replace(remarks=[*remarks, *checked.remarks])
 
 
-def _report_early_end(trace: Trace) -> Iterator[Gap]:
+def _report_early_end(trace: Trace, wait_s: float) -> Iterator[Gap]:
     """Yield a gap unless the last request is followed by a long rest. `check_trace` reports a trace without any rest."""
     last_request = max(sent.began for sent in trace.requests)
     if trace.rests and all(rest.is_short or rest.time <= last_request for rest in trace.rests):
         reason = "the recording ends before the scheduler and the controllers must have finished their work"
-        fix = f"record for {LONG_REST_S:g} s after your last request and the cluster's last write"
+        if trace.broken_at:
+            reason += ", since a watch has failed"
+        fix = f"record for {wait_s:g} s after your last request and the cluster's last write"
         properties = (*(rule.id for rule in CONVERGED_RULES), EXPLAINED)
         yield Gap(GapKind.UNCHECKED, f"{reason}: {fix}", properties)
 

@@ -83,6 +83,7 @@ def _check_converged(rule: Rule, rest: Rest, cluster: ReplayedCluster, results: 
         results.unchecked[rule.id] = f"the cluster has no {min(actors)}"
         return None
     if rest.is_short and not PERIODIC.isdisjoint(actors):
+        results.unchecked[rule.id] = "it needs a pause of a minute after each step"
         return None
     history = cluster.view_at_rest(rest)
     # Either kind alone is enough to publish a Service.

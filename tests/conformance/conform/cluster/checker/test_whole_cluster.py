@@ -10,7 +10,7 @@ from importlib import import_module
 import pytest
 
 import kubeproof
-from kubeproof.conformance.conform.cluster.checker.checking import list_unmet
+from kubeproof.conformance.conform.cluster.checker.checking import check_trace, list_unmet
 from kubeproof.conformance.conform.cluster.checker.replay import check_periods
 from kubeproof.conformance.conform.cluster.checker.results import Settings
 from kubeproof.conformance.conform.cluster.trace.periods import has_global_versions, infer_rests, list_periods
@@ -351,6 +351,15 @@ def test_a_recording_passes_only_if_the_scheduler_has_had_its_time_after_the_las
     outcome = kubeproof.check(tmp_path, whole_cluster=True)
     assert outcome.verdict == verdict, outcome.text
     assert ("record for 60 s after your last request" in outcome.text) == (verdict == "unknown")
+
+
+def test_a_rule_that_a_short_rest_skips_is_named_as_not_checked(lines):
+    trace = make_trace(lines)
+    whole = check_trace(trace, DEFAULT_RELEASE)
+    trace.rests[:-1] = [rest._replace(is_short=True) for rest in trace.rests[:-1]]
+    short = check_trace(trace, DEFAULT_RELEASE)
+    assert "pods_that_fit_are_bound" in short.outside.keys() - whole.outside.keys()
+    assert {*whole.checked} <= {*short.checked, *short.outside}
 
 
 @pytest.mark.parametrize(("lasts_s", "error", "rests"), [(2, None, 1), (2, "status 500", 0), (0.01, None, 0)])
