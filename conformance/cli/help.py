@@ -17,8 +17,9 @@ from kubeproof.conformance.cli.command import WHOLE_HELP, Command
 from kubeproof.conformance.cli.completion import make_completer
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.options import json_option
+from kubeproof.conformance.cli.places import Place
 from kubeproof.conformance.cli.scenario_search import find_scenarios, format_scenarios
-from kubeproof.conformance.cli.search import Place, search
+from kubeproof.conformance.cli.search import search
 from kubeproof.conformance.cli.table import print_text
 from kubeproof.conformance.cli.words import MEANING, find_words, list_words
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.cli.vocabulary import ENDING, FILLERS, SYNONYMS
+from kubeproof.conformance.cli.vocabulary import ENDING, FILLERS, GENERAL_TOPICS, SYNONYMS
 
+IGNORED = FILLERS | GENERAL_TOPICS
 FILE = Path(__file__).with_name("promises.ndjson")
 PAGE = "during-a-failover.md"
 QUESTION = re.compile(
@@ -179,8 +180,8 @@ def _list_names(promise: Promise) -> list[str]:
 def _collect_stems(text: str) -> set[str]:
     """Return the stems of the words, of their parts, and of neighbours joined, so that "max surge" equals maxSurge."""
     text = text.replace("guaranteed", "")  # With a capital, it is a QoS class.
-    words = [word for word in re.findall(r"[a-z0-9]+", text.lower()) if word not in FILLERS]
-    parts = [part.lower() for part in re.findall(r"[A-Z]?[a-z]+", text) if part.lower() not in FILLERS]
+    words = [word for word in re.findall(r"[a-z0-9]+", text.lower()) if word not in IGNORED]
+    parts = [part.lower() for part in re.findall(r"[A-Z]?[a-z]+", text) if part.lower() not in IGNORED]
     joined = (_stem("".join(words[start : start + length])) for length in (2, 3) for start in range(len(words) - length + 1))
     return {*map(_stem, (*words, *parts)), *(stem for stem in joined if stem in _collect_names())}
 

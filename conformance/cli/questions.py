@@ -17,19 +17,10 @@ from typing import NamedTuple
 
 from kubeproof.conformance.cli import manual, pages
 from kubeproof.conformance.cli.pages import LINK, Section
-from kubeproof.conformance.cli.search import MAIN_GUIDES, Place, make_place
-from kubeproof.conformance.cli.vocabulary import FILLERS, OUR_WORDS, RELATED, SYNONYMS, drop_ending
+from kubeproof.conformance.cli.places import CONTENTS, FOR_CONTRIBUTORS, Place, Scored, make_place, rank_sections
+from kubeproof.conformance.cli.vocabulary import FILLERS, OUR_WORDS, RELATED, SYNONYMS, VAGUE_WORDS, drop_ending
 
-CONTENTS = "README.md"
-"""It answers nothing, but each of its lines describes the page to which it links."""
-FOR_CONTRIBUTORS = ("CHANGELOG.md", "RELEASING.md", "generated/packages.md")
-IGNORED = (FILLERS - {"guarantee", "guarantees", "k8s", "kubernetes", "promise", "promises", "spec"}).union(
-    "able after again all already am anybody anyone anything anyway around because best better but couldn currently d didn"  # noqa: SIM905
-    " doesn doing don easily else enough exactly find give going good here isn just keep keeps know kubeproof let like ll look m"
-    " make makes many maybe me mine more much need now ok okay out please possible put quite rather re say says see seem seems"
-    " some somehow someone something sometimes still suddenly tell these thing things think those too tool tried try trying up"
-    " us use using ve very want way went were where won wouldn yet".split()
-)
+IGNORED = FILLERS | VAGUE_WORDS
 COMMAND_LINE = re.compile(r"(?:^(?:\$ |    )|`)(kubeproof (?!help|init)[a-z]+(?:'[^'\n]*'|[^`\n\\&|>#'])*)", re.MULTILINE)
 COMMAND_LENGTH = 100
 NAME_WORDS = 3
@@ -49,7 +40,6 @@ SHARE_MIN = 0.35
 NEAR = 0.7
 """The share of the best score that another section needs to be shown, too."""
 SHOWN = 3
-SHOWN_OF_A_PAGE = 2
 
 Term = Mapping[str, float]
 """The stems that can stand for one word of a question, each with how well it does."""
@@ -83,17 +73,12 @@ def find_places(question: str) -> list[Place]:
     if 2 * query.unknown >= len(terms):  # What remains would be found in some section by chance.
         return []
     of_pages = query.score_pages(documents)
-    scored = [
-        (_weigh_page(document.page) * (query.score(document) + PAGE_WEIGHT * of_pages[document.page]), document)
+    ranked = rank_sections(
+        Scored(query.score(document) + PAGE_WEIGHT * of_pages[document.page], document.page, document)
         for document in documents
         if query.measure_share(document) >= SHARE_MIN
-    ]
-    scored.sort(key=lambda pair: -pair[0])
-    best: list[Document] = []
-    for score, document in scored:
-        if score >= NEAR * scored[0][0] and sum(other.page == document.page for other in best) < SHOWN_OF_A_PAGE:
-            best.append(document)
-    return [_describe(query, document) for document in best[:SHOWN]]
+    )
+    return [_describe(query, document) for score, _, document in ranked[:SHOWN] if score >= NEAR * ranked[0].score]
 
 
 class Query:
@@ -154,13 +139,6 @@ class Query:
             return frequency / (frequency + SATURATION)
 
         return sum(max(weight * saturate(stem) for stem, weight in weights.items()) for weights in self._weights)
-
-
-def _weigh_page(page: str) -> float:
-    """Prefer a guide to a lookup, and both to a single finding."""
-    if "/" in page and not page.endswith(CONTENTS):
-        return 0.7 if page.startswith("generated/") else 0.6
-    return 1 if page in MAIN_GUIDES else 0.95
 
 
 def _list_sentences(document: Document) -> list[str]:

@@ -13,7 +13,7 @@ from functools import cache
 
 from kubeproof.conformance.cli import manual
 from kubeproof.conformance.cli.manual import Entry
-from kubeproof.conformance.cli.vocabulary import FILLERS, SYNONYMS, drop_ending
+from kubeproof.conformance.cli.vocabulary import FILLERS, GENERAL_TOPICS, SYNONYMS, drop_ending
 
 RELATED = (
     "etcd store",
@@ -38,7 +38,7 @@ RELATED = (
     "forever permanently stuck",
 )
 """Words that mean the same in a question and in a description."""
-NEUTRAL = frozenset("after before but happen happens one other still up why".split())  # noqa: SIM905
+IGNORED = FILLERS.union(GENERAL_TOPICS, "after before but happen happens one other still up why".split())  # noqa: SIM905
 SHOWN = 3
 SHARE_MIN = 0.5
 """How much of a question's weight a scenario must have. A word that no scenario has weighs as much as a rare one."""
@@ -88,7 +88,7 @@ def _collect_stems(text: str) -> set[str]:
     """Return the stems of the words. Neighbours that are one name, such as "API server", count as that."""
     text = re.sub(r"\bapi[ -]server", "apiserver", text.lower())
     text = re.sub(r"\b(new|next) leader|\btak(es?|en|ing) over|\bleader change", "successor leader", text)
-    return {_stem(word) for word in re.findall(r"[a-z0-9]+", text) if word not in FILLERS and word not in NEUTRAL}
+    return {_stem(word) for word in re.findall(r"[a-z0-9]+", text) if word not in IGNORED}
 
 
 @cache

@@ -10,46 +10,19 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
 
 from kubeproof.conformance.cli import manual, pages
 from kubeproof.conformance.cli.manual import Entry
 from kubeproof.conformance.cli.pages import Section
-from kubeproof.conformance.cli.vocabulary import ENDING, OUR_WORDS, SYNONYMS
+from kubeproof.conformance.cli.places import EXCERPT_LENGTH, Place, Scored, make_place, rank_sections
+from kubeproof.conformance.cli.vocabulary import ENDING, FILLERS, OUR_WORDS, SYNONYMS
 
-MAIN_GUIDES = (
-    "start.md",
-    "verdicts.md",
-    "limits.md",
-    "ci.md",
-    "manifests.md",
-    "deployers.md",
-    "invariants.md",
-    "checking-kubernetes.md",
-    "failover.md",
-    "command-line.md",
-)
-"""Most users have come for one of the three main jobs."""
-FILLERS = frozenset(("a", "an", "can", "do", "for", "how", "i", "in", "is", "my", "of", "on", "the", "to", "what", "with"))
 USUAL_LENGTH = 1500
 """The characters of a typical section."""
-EXCERPT_LENGTH = 240
 SHOWN = 5
-SHOWN_OF_A_PAGE = 2
 
 Query = Sequence[re.Pattern[str]]
 """A pattern for each word, which matches text in lower case."""
-
-
-class Place(NamedTuple):
-    """A section that has the words, and its sentence that shows them best."""
-
-    page: str
-    link: str
-    title: str
-    excerpt: str
-    command: str = ""
-    """A command line that the section is about."""
 
 
 def search(text: str) -> tuple[list[Place], list[Entry]]:
@@ -87,14 +60,14 @@ def _count(query: Query, text: str) -> int:
 
 
 def _search_pages(query: Query) -> list[Place]:
-    scored = []
-    for page in pages.list_pages().keys() - {manual.COMMANDS}:  # That page would repeat the options.
+    scored: list[Scored[tuple[str, Section]]] = []
+    for page in sorted(pages.list_pages().keys() - {manual.COMMANDS}):  # That page would repeat the options.
         markdown = pages.read_page(page)
         if _has_all(query, markdown) and (sections := pages.split_sections(pages.LINK.sub(r"\1", markdown))):
-            for score, section in sorted(_score_sections(query, page, sections), reverse=True)[:SHOWN_OF_A_PAGE]:
-                scored.append((score * _weigh_page(page), page, sections[0].heading, section))
-    best = sorted(scored, reverse=True)[:SHOWN]
-    return [make_place(page, title, section, _choose_excerpt(query, section.text)) for _, page, title, section in best]
+            title = sections[0].heading
+            scored += [Scored(score, page, (title, section)) for score, section in _score_sections(query, page, sections)]
+    best = rank_sections(scored)[:SHOWN]
+    return [make_place(page, title, section, _choose_excerpt(query, section.text)) for _, page, (title, section) in best]
 
 
 def _score_sections(query: Query, page: str, sections: Sequence[Section]) -> Iterator[tuple[float, Section]]:
@@ -105,24 +78,6 @@ def _score_sections(query: Query, page: str, sections: Sequence[Section]) -> Ite
             density = count / (count + 0.5 + len(section.text) / USUAL_LENGTH)
             of_introduction = 0.3 if section.level == 1 else 0
             yield of_page + of_introduction + density + _has_all(query, section.heading), section
-
-
-def _weigh_page(page: str) -> float:
-    """Prefer a guide to a lookup, and both to the index, the findings and the pages for contributors."""
-    if page.startswith("findings/") or not page.islower() or page == "generated/packages.md":
-        return 0.2
-    if page.startswith("generated/"):
-        return 0.5
-    return 1 if page in MAIN_GUIDES else 0.75
-
-
-def make_place(page: str, title: str, section: Section, excerpt: str) -> Place:
-    """Return the place of a section on the page with this title."""
-    if len(excerpt) > EXCERPT_LENGTH:
-        excerpt = excerpt[:EXCERPT_LENGTH].rpartition(" ")[0] + " ..."
-    if section.level == 1:
-        return Place(page, page, title, excerpt)
-    return Place(page, f"{page}#{section.anchor}", f"{title}: {section.heading}", excerpt)
 
 
 def _choose_excerpt(query: Query, markdown: str) -> str:

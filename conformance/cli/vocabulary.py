@@ -155,11 +155,23 @@ RELATED = {
 }
 """A word of the manual, and those in a question that may mean it. Neighbouring words are written as one."""
 FILLERS = frozenset(
-    "a about actually also always an and any are as at be been being by can could did do does during each ensure ensured ensures"  # noqa: SIM905
-    " even ever for from get gets go goes got guarantee guarantees has have how i if in into is it its k8s kubernetes may must my"
-    " never no not of on only or our promise promised promises really s set should so spec such sure t than that the their them"
-    " then there they this to true under unless was we what when whether which while whose will with would you your".split()
+    "a about actually also always an and any are as at be been being by can could did do does during each ensure"  # noqa: SIM905
+    " ensured ensures even ever for from get gets go goes got has have how i if in into is it its may must my"
+    " never no not of on only or our promised really s set should so such sure t than that the their them then"
+    " there they this to true under unless was we what when whether which while whose will with would you your".split()
 )
+"""Every search ignores these."""
+VAGUE_WORDS = frozenset(
+    "able after again all already am anybody anyone anything anyway around because best better but couldn"  # noqa: SIM905
+    " currently d didn doesn doing don easily else enough exactly find give going good here isn just keep keeps"
+    " know kubeproof let like ll look m make makes many maybe me mine more much need now ok okay out please"
+    " possible put quite rather re say says see seem seems some somehow someone something sometimes still suddenly"
+    " tell these thing things think those too tool tried try trying up us use using ve very want way went were"
+    " where won wouldn yet".split()
+)
+"""In a question about the manual, these say nothing either. In a name or in a promise, they can."""
+GENERAL_TOPICS = frozenset(("guarantee", "guarantees", "k8s", "kubernetes", "promise", "promises", "spec"))
+"""These tell the pages of the manual apart, but every promise and every scenario is about them."""
 ENDING = "(?:e|e?s|ed|ing|y|ies|ations?|ility|le)"
 SUFFIX = re.compile(rf"(?<=...)(?:ion|ment|{ENDING})$")
 

@@ -43,7 +43,7 @@ def test_a_section_is_found_by_related_words_and_by_the_links_to_it(question, li
 
 
 def test_most_questions_lead_to_their_page(monkeypatch):
-    """The bounds are below today's 45 and 54, so that a rewritten page does not fail this."""
+    """The bounds are below today's 46 and 55, so that a rewritten page does not fail this."""
     monkeypatch.setattr(questions, "_read_documents", cache(questions._read_documents))
     fits = [[place.page in expected.split() for place in questions.find_places(question)] for question, expected in QUESTIONS]
     assert sum(any(each[:1]) for each in fits) >= 40

@@ -9,7 +9,8 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli import manual, pages
 from kubeproof.conformance.cli.help import RARE_SECTIONS
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.cli.search import MAIN_GUIDES, search
+from kubeproof.conformance.cli.places import MAIN_GUIDES
+from kubeproof.conformance.cli.search import search
 from kubeproof.conformance.run.results.result import InvalidInput
 
 GUIDE = """# Guide
@@ -57,6 +58,7 @@ def small_manual(tmp_path, monkeypatch):
         ("argocd", ["guide.md#argo-cd"]),
         ("policy", ["guide.md#policies"]),
         ("my rollout is stuck", ["guide.md#policies"]),
+        ("stuck during rollout", ["guide.md#policies"]),
         ("stuck drain", []),
         ("rain", []),
         ("hidden", []),
