@@ -14,6 +14,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.failures import (
     MANIFESTS,
+    SEARCH,
     SWEEP,
     explain_unknown_failure,
     find_failure,
@@ -141,12 +142,32 @@ def applies_change(event: str) -> bool:
 
 
 def _explain_misplaced_install(names: Sequence[str]) -> str:
-    """Offer a sweep, which can create any workload. A search creates only those whose pods cannot share a node."""
+    """Name what can try the other events of a stage while a workload is created, or else the nearest event.
+
+    A sweep comes first, since it can create any workload. Raises InvalidInput if one of the events is unknown.
+    """
     message = "expected install alone or first, as in install,drain"
-    if faults := [kind.name for kind in map(find_failure, names) if kind and SWEEP in kind.ids]:
-        sweep = f"kubeproof explore sweep FILE --workload creation --faults {faults[0]}"
-        return f"{message}; to try {faults[0]} while a workload is created, run `{sweep}`"
-    return message
+    others = [name for name in names if name != "install"]
+    if not others:
+        return message
+    failures = [*filter(None, map(find_failure, others))]
+    if fault := next((kind.name for kind in failures if SWEEP in kind.ids), None):
+        sweep = f"kubeproof explore sweep FILE --workload creation --faults {fault}"
+        return f"{message}; to try {fault} while a workload is created, run `{sweep}`"
+    if fault := next((kind.name for kind in failures if SEARCH in kind.ids), None):
+        search = f"kubeproof failover FILE --search --set workload=creation fault={fault}"
+        message += f"; to try {fault} while a workload is created, run `{search}`, which needs pods that cannot share a node"
+        return f"{message}; otherwise {_name_nearest(others)}" if EVENTS.keys() >= {*others} else message
+    for name in others:
+        _require_known(name)
+    return f"{message}; no command tries {'+'.join(others)} while a workload is created, and {_name_nearest(others)}"
+
+
+def _name_nearest(names: Sequence[str]) -> str:
+    """Offer some events together with a rollout, which creates pods as an installation does."""
+    has_rollout = not {"rollout", "bad_rollout"}.isdisjoint(names)
+    event = "+".join(names if has_rollout else ["rollout", *names])
+    return f"the nearest is `kubeproof manifests FILE --event {event}`, in which a rollout creates the pods"
 
 
 def _require_known(name: str) -> None:

@@ -69,6 +69,13 @@ def say(tmp_path_factory):
             "explore sweep FILE --workload creation --faults crash",
             "one.yaml --set moments=binding --jobs 1",
         ),
+        (
+            "manifests chart.yaml --event install+node_loss",
+            "failover FILE --search --set workload=creation fault=node_loss",
+            "chart.yaml --set delays=0 --no-suggestions --jobs 1",
+        ),
+        ("manifests one.yaml --event install+node_loss", "manifests FILE --event rollout+node_loss", "one.yaml"),
+        ("manifests one.yaml --event install+zone_loss", "manifests FILE --event rollout+zone_loss", "one.yaml"),
     ],
 )
 def test_the_offered_command_gives_a_verdict(say, wrong, offer, values):
@@ -84,6 +91,11 @@ def test_the_offered_command_gives_a_verdict(say, wrong, offer, values):
     [
         ("manifests chart.yaml --search", "--search is an option of `kubeproof failover`"),
         ("manifests chart.yaml --event pause+install", "--workload creation --faults pause`"),
+        ("manifests chart.yaml --event install+restore", "workload=creation fault=restore`"),
+        ("manifests chart.yaml --event install+drain", "no command tries drain while a workload is created"),
+        ("manifests chart.yaml --event install+rollout", "`kubeproof manifests FILE --event rollout`"),
+        ("manifests chart.yaml --event install+hang", "with `failures: [hang]`"),
+        ("manifests chart.yaml --event install+drian", "did you mean drain"),
         ("prove raft-elections", "try `kubeproof explore raft-elections`"),
         ("explore raft", "try `kubeproof prove raft`"),
         ("check expiry.py", "`kubeproof check LOG --spec expiry.py`"),
