@@ -62,6 +62,9 @@ LISTED = 200
 """A result lists at most so many writes, the gravest first."""
 PRINTED = 3
 """The message has at most so many invalid objects, and writes of an unmodelled release."""
+_split_body = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
+_decode_part = lru_cache(maxsize=256)(msgspec.json.Decoder().decode)
+"""A request, its response and the next versions mostly have the same spec or status, which they then share."""
 
 
 def add_explanations(
@@ -257,7 +260,7 @@ def _build_settings(checker: LogChecker, lag_s: float | None, custom: Collection
     running = [SCHEDULER] if f"kube-system/{SCHEDULER}" in checker.context.processes.holders else []
     active_until = min(clocks.now, clocks.find_common_time()[1])
     settings = settings._replace(active_until=active_until, running=running, takeovers=takeovers, edges=checker.controllers.edges)
-    settings = settings._replace(filter=checker.controllers.filter)
+    settings = settings._replace(filter=checker.controllers.filter, most_reported=LISTED)
     if sum(bool(clock.earliest) for clock in clocks.all) > 1:
         settings = settings._replace(common_time=clocks.find_common_time())
     return settings._replace(allows_any_lag=True) if lag_s is None else settings._replace(lag_s=lag_s, longest_lag_s=lag_s)
@@ -324,10 +327,12 @@ def _decode_call(exchange: Exchange) -> Call:
 def _decode_body(content: bytes) -> Any:
     """Decode a body without managedFields, which the caches of controllers drop, too."""
     try:
-        body = msgspec.json.decode(content or b"null")
+        if not content.startswith(b"{"):
+            return _decode_part(content or b"null")
+        body = {name: _decode_part(bytes(part)) for name, part in _split_body(content).items()}
     except DECODING_ERRORS:
         return None
-    if isinstance(body, dict) and isinstance(body.get("metadata"), dict):
+    if isinstance(body.get("metadata"), dict):
         body["metadata"].pop("managedFields", None)
     return body
 

@@ -35,6 +35,10 @@ ESSENTIAL = (PODS, NODES, REPLICA_SETS, CONTROLLER_REVISIONS, STORAGE_CLASSES)
 """If a controller lists these and a recording has none, the audit policy has omitted them."""
 
 
+class LackFound(Exception):
+    """Ends a sync of which the caller asks only whether it depends on something that the recording lacks."""
+
+
 class Cache(View):
     """The objects as of a time between `since` and `until`. `lack` says what the recording lacks of all that was read."""
 
@@ -65,6 +69,8 @@ class Cache(View):
         """The informers of these collections have nothing from these times on."""
         self.loses_requests = False
         """Whether creations and deletions of pods that are not logged fail, as if they had reached no API server."""
+        self.stops_at_lack = False
+        """Whether the first lack raises LackFound."""
         self.namespace = namespace
         self._digests = digests
         self._rereads = rereads
@@ -102,6 +108,8 @@ class Cache(View):
     def note_lack(self, what: str) -> None:
         """Record something that the sync depends on, and that the recording does not have."""
         self.lack = self.lack or what
+        if what and self.stops_at_lack:
+            raise LackFound
 
     def _note_unknown(self, what: str) -> None:
         """Record a lack of objects or versions. Unlike other lacks, worlds.py can try values for it."""
@@ -254,7 +262,8 @@ class Cache(View):
 
     def check_selection(self, resource: Resource, index: Index, value: Hashable) -> None:
         """Note if an index may have more objects under a value than the recording shows."""
-        self.lack = self.lack or self._find_selection_lack(resource, index, value)
+        if not self.lack:
+            self.note_lack(self._find_selection_lack(resource, index, value))
 
     def _find_selection_lack(self, resource: Resource, index: Index, value: Hashable) -> str:
         """Return why a selection may have unknown objects, or an empty text."""

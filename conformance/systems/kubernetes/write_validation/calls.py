@@ -121,6 +121,8 @@ class Settings(NamedTuple):
     """Those of `listed` for which that is only probable, as when a selector may have narrowed the list."""
     sightings: Mapping[tuple[Resource, Key], Sequence[Sighting]] = {}
     """The objects of the snapshots that are surely of this cluster, however long after the calls these were taken."""
+    most_reported: int | None = None
+    """The caller describes only so many undecided writes, the first by their places. Others may lack their differences."""
 
 
 def read_revision(value: Any, part: str = "metadata") -> int:

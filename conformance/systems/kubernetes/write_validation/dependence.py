@@ -68,6 +68,8 @@ class _Outcome(NamedTuple):
     is_of_latest: bool = False
     """Whether it has counted the latest versions of the known objects, and no others."""
     has_inferred_pods: bool = False
+    has_guesses: bool = True
+    """Whether it has assumed anything but nodes that the recording never shows, such as the success of another write."""
 
     @property
     def is_equal(self) -> bool:
@@ -113,6 +115,7 @@ class _Probe(Search):
             bool(world.lack),
             is_of_latest,
             world.has_inferred_pods,
+            world.has_guesses or world.writes > 1,
         )
 
 
@@ -167,6 +170,11 @@ class Dependence:
     def is_sent_with_others(self, position: int) -> bool:
         """Whether the reference sends a write if the further writes of its sync need not be logged."""
         return self._list_likeliest(position)[-1].is_equal
+
+    def is_sent_with_unseen_nodes(self, position: int) -> bool:
+        """Whether the reference sends a write from known objects, and from nodes that the recording never shows."""
+        outcome = self._list_likeliest(position)[-1]
+        return outcome.is_equal and bool(outcome.unknowns) and not (outcome.has_guesses or outcome.has_lack)
 
     def _vary(self, call: Call, probe: _Probe, unknowns: frozenset[Unknown]) -> Miss | None:
         """Return the differences on one cache that remain with all values of some unknowns, or None if all are excused."""

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
+from itertools import islice
 from math import ceil, inf
 from operator import attrgetter
 from typing import NamedTuple
@@ -21,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status, WriteAccount
 from kubeproof.conformance.systems.kubernetes.write_validation.budget import Budget
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL, Call, Settings
-from kubeproof.conformance.systems.kubernetes.write_validation.explainer import Explainer
+from kubeproof.conformance.systems.kubernetes.write_validation.explainer import Explainer, needs_unseen_object
 from kubeproof.conformance.systems.kubernetes.write_validation.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.write_validation.screening import Screen
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store, Summary
@@ -111,7 +112,7 @@ def _explain_segment(
     account = WriteAccount()
     writes = _assign(segment, store, subjects, account)
     tasks = _pack(writes)
-    work = partial(_explain_task, segment, store, hinted, tasks, check)
+    work = partial(_explain_task, segment, store, hinted, tasks, _find_last_reported(segment, hinted or store, writes), check)
     with closing(map_in_order(work, range(len(tasks)), max(1, min(jobs, len(tasks))), check)) as results:
         for _, part in results:
             account.add(part)
@@ -158,6 +159,17 @@ def _assign(segment: _Segment, store: Store, subjects: Sequence[Subject], accoun
     return [*writes.values()]
 
 
+def _find_last_reported(segment: _Segment, store: Store, writes: Task) -> float:
+    """Return a place after which the caller describes no undecided write, since enough earlier ones cannot be explained."""
+    most = store.settings.most_reported
+    if most is None:
+        return inf
+    counted = [(subject, call) for subject, calls in writes for call in calls if segment.since < call.ended <= segment.until]
+    counted.sort(key=lambda write: write[1].place)
+    places = (call.place for subject, call in counted if needs_unseen_object(subject, call, store))
+    return next(islice(places, most, None), inf)
+
+
 def _pack(writes: Task) -> list[Task]:
     """Divide writes into tasks of similar sizes. Their number is even, so that neither of two workers waits for the other."""
     groups: Task = []
@@ -178,12 +190,19 @@ def _pack(writes: Task) -> list[Task]:
 
 
 def _explain_task(
-    segment: _Segment, store: Store, hinted: Store | None, tasks: Sequence[Task], check: Callable[[], None], number: int
+    segment: _Segment,
+    store: Store,
+    hinted: Store | None,
+    tasks: Sequence[Task],
+    last_reported: float,
+    check: Callable[[], None],
+    number: int,
 ) -> WriteAccount:
     account = WriteAccount()
     budget = Budget(max(TASK_WRITES, sum(len(calls) for _, calls in tasks[number])))
     for subject, calls in tasks[number]:
-        for _, deviation in Explainer(subject, store, calls, budget, hinted).explain_all(segment.since, segment.until, check):
+        explainer = Explainer(subject, store, calls, budget, hinted)
+        for _, deviation in explainer.explain_all(segment.since, segment.until, last_reported, check):
             if deviation:
                 account.note(deviation)
             else:

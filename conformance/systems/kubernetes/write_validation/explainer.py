@@ -29,7 +29,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, partial
 from itertools import islice, pairwise
-from math import ceil
+from math import ceil, inf
 from typing import NamedTuple
 
 from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
@@ -41,7 +41,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.lag import describe_lag
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status
 from kubeproof.conformance.systems.kubernetes.write_validation.budget import FREE_SYNCS, Budget
-from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache
+from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache, LackFound
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import (
     changes_nothing,
@@ -63,7 +63,7 @@ from kubeproof.conformance.systems.kubernetes.write_validation.search import Mis
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store
 from kubeproof.conformance.systems.kubernetes.write_validation.subject import Subject
 from kubeproof.conformance.systems.kubernetes.write_validation.syncs import Sync
-from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, PODS, REPLICA_SETS
+from kubeproof.impl.client.requests import CONTROLLER_REVISIONS, ENDPOINT_SLICES, PODS, REPLICA_SETS
 from kubeproof.impl.release import SUPPORTED
 
 OWNED = (PODS, REPLICA_SETS, CONTROLLER_REVISIONS)
@@ -120,6 +120,7 @@ class Explainer:
         self._assumed: set[Call] = set()
         """The explained writes whose syncs have read something that the recording lacks."""
         self._lacks: dict[Call, str] = {}
+        self._last_reported = inf
         self._unread = [call for call in calls if _lacks_body(call, subject)]
         for call in calls:
             for key in self._find_keys(call):
@@ -129,8 +130,14 @@ class Explainer:
             key: Dependence(subject, store, budget, key, queue, self._explained) for key, queue in self._queues.items()
         }
 
-    def explain_all(self, since: float, until: float, check: Callable[[], None]) -> Iterator[tuple[Call, Deviation | None]]:
-        """Yield each write that ended between two times with its deviation, or with None. The others are only context."""
+    def explain_all(
+        self, since: float, until: float, last_reported: float, check: Callable[[], None]
+    ) -> Iterator[tuple[Call, Deviation | None]]:
+        """Yield each write that ended between two times with its deviation, or with None. The others are only context.
+
+        An undecided write after the place `last_reported` is only counted, so it may lack the nearest write of the reference.
+        """
+        self._last_reported = last_reported
         deviations = {}
         for call in self._positions:
             if call not in self._explained and call.began <= until + self._store.settings.lag_s:
@@ -142,7 +149,8 @@ class Explainer:
             deviation = None if call in self._explained else deviations[call]
             if deviation and deviation.gap and not _lacks_body(call, self._subject):
                 check()
-                deviation = self._prove_fields(call, deviation) or self._examine_lack(call, deviation) or deviation
+                if not self._lacks_only_nodes(call):
+                    deviation = self._prove_fields(call, deviation) or self._examine_lack(call, deviation) or deviation
             elif deviation and not deviation.gap and not self._positions[call]:
                 deviation = self._prove_fields(call, deviation) or deviation  # Only a field can say why no sync sends it.
             elif not deviation and call in self._assumed:
@@ -166,6 +174,15 @@ class Explainer:
                 lag_s = search.cache.measure_lag() + max(0, call.began - search.cache.until)
                 return ceil(min(lag_s, longest_s)) if lag_s > store.settings.lag_s else 0
         return 0
+
+    def _lacks_only_nodes(self, call: Call) -> bool:
+        """Whether a slice would be explained if the recording had its nodes. No check can then find a wrong field in it."""
+        if call not in self._lacks or call.resource != ENDPOINT_SLICES or call.method == "DELETE":
+            return False
+        with suppress(UnfitValue):
+            positions = self._positions[call].items()
+            return any(self._dependences[key].is_sent_with_unseen_nodes(position) for key, position in positions)
+        return False
 
     def _prove_fields(self, call: Call, deviation: Deviation) -> Deviation | None:
         """Return a write as a violation, if one of its fields is wrong whatever its gap hides, or as probably wrong."""
@@ -275,9 +292,9 @@ class Explainer:
             gap = Gap(GapKind.UNREAD, f"the logs lack the bodies of writes of {call.resource.plural}")
             return self._report(Status.UNDECIDED, call, Miss(), gap)._replace(has_body=False)
         lack = self._find_lack(call)
-        is_idle = changes_nothing(call, self._store)
-        if not is_idle and (undecided := self._skip_search(call, lack)):
+        if undecided := self._skip_search(call, lack):
             return undecided
+        is_idle = changes_nothing(call, self._store)
         if call.stalls and self._search_stalled(call):
             return None
         if self._hinted and not is_idle and self._search_hinted(call, FREE_SYNCS):
@@ -327,8 +344,7 @@ class Explainer:
     def _skip_search(self, call: Call, lack: str) -> Deviation | None:
         """Return a write as undecided after one sync, if it needs an object that no cache has."""
         store = self._hinted or self._store
-        needed = self._subject.list_needed(call, store)
-        if all(store.has_state(resource, key) or is_masked(key.name) for resource, key in needed):
+        if not needs_unseen_object(self._subject, call, store):
             return None
         # For these, the result depends on the nearest write of the reference, which only a search finds.
         if call.release is None or store.is_cut_from_cause(call):
@@ -337,8 +353,12 @@ class Explainer:
         if option is None:
             return None
         self._budget.spent += 1
-        miss = option.search.measure_newest()
-        lack = option.search.cache.lack or lack
+        cache = option.search.cache
+        cache.stops_at_lack = call.place > self._last_reported
+        miss = None
+        with suppress(LackFound):
+            miss = option.search.measure_newest()
+        lack = cache.lack or lack
         if not lack:
             return None  # The object may be known to be absent, and then a search can prove the write wrong.
         self._lacks[call] = lack
@@ -538,16 +558,25 @@ class Explainer:
             return Gap(GapKind.UNSETTLED, reason)
         return None
 
-    def _report(self, status: Status, call: Call, nearest: Miss, gap: Gap | None) -> Deviation:
-        reference = f"{nearest.request.method} {nearest.request.path}" if nearest.request else ""
-        differences = nearest.differences
-        if not differences and call.method == "PUT":
+    def _report(self, status: Status, call: Call, nearest: Miss | None, gap: Gap | None) -> Deviation:
+        """Return the deviation of a write. `nearest` is None if its sync was not run to the end."""
+        wanted, differences = nearest or Miss()
+        reference = f"{wanted.method} {wanted.path}" if wanted else ""
+        if nearest and not differences and call.method == "PUT":
             differences = compare_stored(call, self._store) or ()
         request = f"{call.method} {call.path}"
         deleted = _name_deleted(call)
         return Deviation(
             status, self._subject.name, call.place, call.began, request, reference, differences, gap, deleted=deleted
         )
+
+
+def needs_unseen_object(subject: Subject, call: Call, store: Store) -> bool:
+    """Whether no search can explain a write, because it needs an object that no cache has."""
+    needed = () if _lacks_body(call, subject) else subject.list_needed(call, store)
+    if all(store.has_state(resource, key) or is_masked(key.name) for resource, key in needed):
+        return False
+    return not changes_nothing(call, store)
 
 
 def _name_deleted(call: Call) -> str:

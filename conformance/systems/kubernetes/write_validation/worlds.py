@@ -152,6 +152,8 @@ class World(Cache):
         self.lack = ""
         self.unknowns: set[Unknown] = set()
         self.has_inferred_pods = False
+        self.has_guesses = False
+        """Whether the sync has read a value that the recording may rule out. It allows any value for an unseen node."""
         self._owner: Object | None = None
         """The DaemonSet or StatefulSet that the sync has read, from which its pods, nodes and revisions are inferred."""
         self._synced: Object | None = None
@@ -162,9 +164,10 @@ class World(Cache):
     def _note_unknown(self, what: str) -> None:
         """Record nothing, since a world tries values instead. Where it has none, it calls `note_lack`."""
 
-    def _read_unknown[V: Value](self, unknown: Unknown, type_: type[V]) -> V | None:
+    def _read_unknown[V: Value](self, unknown: Unknown, type_: type[V], *, is_free: bool = False) -> V | None:
         """Note that the sync depends on an unknown. Return its value in this variation, or None for the likeliest one."""
         self.unknowns.add(unknown)
+        self.has_guesses |= not is_free
         if self.variation is None or self.variation.unknown is not unknown:
             return None
         value = self.variation.value
@@ -197,7 +200,8 @@ class World(Cache):
         if value is None:
             self.note_lack(self._find_object_lack(resource, key) or self.store.find_lack(self.until, key.namespace))
             return None
-        if level := self._read_unknown(Unknown.OBJECTS, Level):
+        is_free = resource == NODES and not (self.store.list_versions(NODES, key) or self._has_all(NODES, ""))
+        if level := self._read_unknown(Unknown.OBJECTS, Level, is_free=is_free):
             return vary_stand_in(resource, value, is_raised=level is Level.HIGH)
         return value
 
@@ -335,6 +339,7 @@ class World(Cache):
         fields = self._unknown_fields[version]
         value = version.value
         is_written = self._is_written(resource, key)
+        self.has_guesses |= bool(version.lack) and not is_written
         if is_written and resource == PODS and version.lack and self._call.method == "PATCH":
             self.note_lack(version.lack)
         if is_written and resource in (ENDPOINTS, ENDPOINT_SLICES) and version.lack and value:
