@@ -113,6 +113,9 @@ def describe_gap(gap: Gap, result: Result, limit_fixes: tuple[Fix, ...]) -> Prob
         places=(Place("", *gap.place),) if gap.place else (),
         fixes=limit_fixes if gap.kind is GapKind.LIMIT else (),
     )
+    if gap.properties and len(gap.doubts) == 1:  # The checker knows why these properties are open, and what would help.
+        [doubt] = gap.doubts
+        return structs.replace(problem, sentence=doubt.sentence, why=doubt.why, fixes=make_fixes(*doubt.fixes))
     says_what_to_do = any(gap == demand.make_gap() for demand in result.unmet if demand.kind is not DemandKind.PROPERTY)
     if gap.kind is not GapKind.UNCHECKED or says_what_to_do:
         return problem

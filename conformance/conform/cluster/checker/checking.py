@@ -9,6 +9,7 @@ from http import HTTPStatus
 from math import inf
 
 from kubeproof.conformance.conform.cluster.checker.cluster import ReplayedCluster
+from kubeproof.conformance.conform.cluster.checker.ending import report_missing_rest
 from kubeproof.conformance.conform.cluster.checker.foundations import (
     drop_known_faults,
     may_follow_from_sharing,
@@ -31,7 +32,6 @@ from kubeproof.conformance.run.reading.format import name_controller
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.findings import AnyFinding, Finding, Version, apply_excuses
-from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, at, controller, is_healthy, name, namespace, uid
 from kubeproof.conformance.systems.kubernetes.objects.uids import MAY_CONFUSE
@@ -87,10 +87,12 @@ def check_trace(
     custom: Collection[str] = (),
     profiles: Collection[str] = (),
     limits: Limits | None = None,
+    wait_s: float | None = None,
 ) -> Account:
     """Check a test. Its `custom` controllers are not compared with the reference, and `profiles` are its further schedulers.
 
-    Without a release, the cluster may follow any supported one. Raises InvalidInput and LimitReached.
+    Without a release, the cluster may follow any supported one. A recording, whose rests are inferred, must have one
+    of `wait_s` after its last request. Raises InvalidInput and LimitReached.
     """
     settings = Settings(_list_releases(release), custom, profiles, limits or Limits())
     shared = find_shared_uids(trace)
@@ -110,12 +112,7 @@ def check_trace(
         account.outside |= {rule.id: RELISTED for rule in CHECKER.rules if CONVERGED not in rule.kinds}
     if is_cut(periods[-1], trace):
         account.outside |= {id_: RESTLESS for id_ in account.checked if id_ not in account.outside}
-    if not trace.rests:
-        converged = tuple(rule.id for rule in CHECKER.rules if CONVERGED in rule.kinds)
-        reason = "the cluster was never at rest: record for longer after each step"
-        if trace.broken_at or trace.outages:
-            reason = "no rest of the cluster is recorded, and its watches have failed or have ended immediately"
-        account.gaps.append(Gap(GapKind.UNCHECKED, reason, converged))
+    account.gaps += report_missing_rest(trace, wait_s)
     for found in _drop_repetitions(confirmed):
         finding = found.finding
         if may_follow_from_sharing(found, shared):

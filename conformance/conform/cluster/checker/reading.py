@@ -9,10 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
-from kubeproof.conformance.conform.cluster.checker.rests import CONVERGED_RULES
 from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S, REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
-from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.folders import is_folder
 from kubeproof.conformance.run.reading.format import CACHE_LAG, CheckedTrace, LogOptions, Recording, name_profile
@@ -22,7 +20,6 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Evidence
-from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.settings.names import join_names
@@ -61,8 +58,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
         raise InvalidInput(paths[0], None, "expected a log of the test's write requests with --whole-cluster, found none")
     quiet_s = REST_S if options.cache_lag_s is None else options.cache_lag_s
     trace.rests += infer_rests(trace, quiet_s)
-    checked = _check_all([trace], release, options, limits)
-    checked.account.gaps += _report_early_end(trace, max(quiet_s, LONG_REST_S))
+    checked = _check_all([trace], release, options, limits, max(quiet_s, LONG_REST_S))
     checked.account.used.add(CACHE_LAG)
     checked.account.demands += [_name_skipped(part.path) for part in parts if part.is_chosen and part.path in skipped]
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
@@ -78,18 +74,6 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
     if skipped:
         remarks.append(f"skipped, neither watches nor requests: {join_names(skipped)}")
     return checked._replace(remarks=[*remarks, *checked.remarks])
-
-
-def _report_early_end(trace: Trace, wait_s: float) -> Iterator[Gap]:
-    """Yield a gap unless the last request is followed by a long rest. `check_trace` reports a trace without any rest."""
-    last_request = max(sent.began for sent in trace.requests)
-    if trace.rests and all(rest.is_short or rest.time <= last_request for rest in trace.rests):
-        reason = "the recording ends before the scheduler and the controllers must have finished their work"
-        if trace.broken_at:
-            reason += ", since a watch has failed"
-        fix = f"record for {wait_s:g} s after your last request and the cluster's last write"
-        properties = (*(rule.id for rule in CONVERGED_RULES), EXPLAINED)
-        yield Gap(GapKind.UNCHECKED, f"{reason}: {fix}", properties)
 
 
 def _name_skipped(path: str) -> Demand:
@@ -132,10 +116,12 @@ def _read_part(part: Part, trace: Trace, limits: Limits) -> bool:
     return action is not None
 
 
-def _check_all(traces: Sequence[Trace], release: Release | None, options: LogOptions, limits: Limits) -> CheckedTrace:
+def _check_all(
+    traces: Sequence[Trace], release: Release | None, options: LogOptions, limits: Limits, wait_s: float | None = None
+) -> CheckedTrace:
+    custom, profiles = options.custom_controllers, options.scheduler_profiles
     account = join_plans(
-        check_trace(trace, release, custom=options.custom_controllers, profiles=options.scheduler_profiles, limits=limits)
-        for trace in traces
+        check_trace(trace, release, custom=custom, profiles=profiles, limits=limits, wait_s=wait_s) for trace in traces
     )
     # In a file, a step is a line, and so is all evidence.
     account.findings = [

@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.cluster.comparison import failovers, referenc
 from kubeproof.conformance.conform.cluster.comparison.controllers import PUBLISHERS, SUBJECTS, is_kept
 from kubeproof.conformance.conform.cluster.comparison.exemptions import PARTS, find_absence, find_neglect
 from kubeproof.conformance.conform.cluster.comparison.pending import compare_pending
+from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S
 from kubeproof.conformance.conform.cluster.trace.store import isolate_object, spare_kinds
 from kubeproof.conformance.conform.cluster.trace.trace import NOWHERE, Rest
 from kubeproof.conformance.conform.explanations import EXPLAINED
@@ -77,14 +78,25 @@ def _check_converged(rule: Rule, rest: Rest, cluster: ReplayedCluster, results: 
     if rule.id not in ESTABLISHED_BY:
         results.unchecked[rule.id] = WITHOUT_ROW
         return None
-    trace = cluster.trace
     actors = {ALL_ACCOUNTS.get(name, name) for name in ESTABLISHED_BY[rule.id]}
-    if actors <= trace.absent:
+    if actors <= cluster.trace.absent:
         results.unchecked[rule.id] = f"the cluster has no {min(actors)}"
         return None
-    if rest.is_short and not PERIODIC.isdisjoint(actors):
-        results.unchecked[rule.id] = "it needs a pause of a minute after each step"
-        return None
+    check = _run_rule(rule, actors, rest, cluster, results)
+    if not _may_be_pending(actors, rest):
+        return check
+    if isinstance(check, Mismatch):
+        results.unchecked[rule.id] = f"a step was unfinished when the next began: pause for {LONG_REST_S:g} s after each"
+    return None
+
+
+def _may_be_pending(actors: Collection[str], rest: Rest) -> bool:
+    """Whether some actors may still have work at a rest. A check then cannot fail, and so does not count if it passes."""
+    return rest.is_short and not PERIODIC.isdisjoint(actors)
+
+
+def _run_rule(rule: Rule, actors: Collection[str], rest: Rest, cluster: ReplayedCluster, results: Results) -> Check:
+    trace = cluster.trace
     history = cluster.view_at_rest(rest)
     # Either kind alone is enough to publish a Service.
     if rule.id == "endpoints_are_ready_pods" and PUBLISHERS.keys() & trace.listed_at:
@@ -144,14 +156,17 @@ def _compare_state(rest: Rest, cluster: ReplayedCluster, excluded: Collection[st
         # A kind without any object may be served and still count as unwatched (store.py).
         if not history.store.latest.get(kind) or kind not in watched:
             continue
-        if actor in cluster.trace.absent or (rest.is_short and actor in PERIODIC):
+        if actor in cluster.trace.absent:
             continue
         for owner in filter(is_converging, history.objects.all(kind)):
             results.settings.limits.check()
             if uid(owner) in wrong or cluster.is_presumed(owner):
                 continue
             check = results.compare(actor, partial(compare, owner), history)
-            if not isinstance(check, Mismatch):
+            if _may_be_pending([actor], rest):
+                if isinstance(check, Mismatch):
+                    results.uncompared.add(f"those that {actor} had not yet made after a short pause")
+            elif not isinstance(check, Mismatch):
                 yield check
             elif not find_neglect(cluster.trace, kind, owner, check.code.partition(" ")[0], rest.time):
                 wrong.add(uid(owner))

@@ -38,8 +38,8 @@ def infer_rests(trace: Trace, quiet_s: float = REST_S) -> Iterator[Rest]:
 
     A silence that the cluster ends was none. Neither is one before a list that shows missed writes, or while a watch fails.
     """
-    end = min([trace.end, *trace.broken_at.values()])
-    activity = [*trace.listed_at.values(), *[change.time for change in trace.changes if not _is_heartbeat(change)]]
+    end = find_end(trace)
+    activity = [*trace.listed_at.values(), *[change.time for change in trace.changes if not is_heartbeat(change)]]
     relisted = max((change.time for change in trace.changes if change.is_listed), default=-inf)
     since = max(relisted, *trace.listed_at.values())
     for rest in sorted([*[Rest(sent.began, sent.line) for sent in trace.requests], Rest(end)], key=lambda rest: rest.time):
@@ -52,7 +52,13 @@ def infer_rests(trace: Trace, quiet_s: float = REST_S) -> Iterator[Rest]:
                 yield rest._replace(is_short=silence_s < LONG_REST_S)
 
 
-def _is_heartbeat(change: Change) -> bool:
+def find_end(trace: Trace) -> float:
+    """Return the time until which all watches have delivered their events."""
+    return min([trace.end, *trace.broken_at.values()])
+
+
+def is_heartbeat(change: Change) -> bool:
+    """Whether a change only renews the status of a node, which also happens at rest."""
     old, new = [(at(node, "spec"), has(node, "Ready")) for node in (change.old, change.new)]
     return change.kind == "nodes" and old == new
 

@@ -14,6 +14,7 @@ from kubeproof.conformance.conform.cluster.checker.checking import check_trace, 
 from kubeproof.conformance.conform.cluster.checker.replay import check_periods
 from kubeproof.conformance.conform.cluster.checker.results import Settings
 from kubeproof.conformance.conform.cluster.trace.periods import has_global_versions, infer_rests, list_periods
+from kubeproof.conformance.conform.explanations import OTHER_WRITES
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -33,6 +34,7 @@ WEB = DEPLOYMENTS.path("default", "web")
 SERVICE = {"metadata": {"name": "web"}, "spec": {"selector": LABELS, "ports": [{"port": 80}]}}
 CREATE_SERVICE = create(SERVICES.path("default"), SERVICE)
 EXPLAINED = "writes_are_explained"
+RECORD_LONGER = "record for 60 s after your last request and the cluster's last write"
 
 
 def make_pod(image="app:1", **metadata):
@@ -330,36 +332,71 @@ def test_check_infers_the_rests_of_a_recording(lines, tmp_path):
     assert "replica_sets_report_their_pods" not in kubeproof.check(tmp_path, whole_cluster=True, cache_lag_s=600).properties
 
 
+@cache
+def record_pod():
+    return Recording(start_cluster()).step(CREATE_SERVICE).step(create(PODS.path("default"), make_pod(name="p", labels={}))).lines
+
+
+def drop_binding(lines):
+    created = next(args["t"] for _, args in lines if args.get("stream") == "a/pods" and args["kind"] == "EVENT")
+    return [(action, args) for action, args in lines if action != "watch" or args["t"] <= created]
+
+
+def check_recorded(lines, folder, *endings):
+    """Check lines as a recording. Each ending is a further line of the watch of pods, some seconds after the last event."""
+    events = [deepcopy(args) for action, args in lines if action == "watch"]
+    first_version = min(int(args["object"]["metadata"]["resourceVersion"]) for args in events if "object" in args)
+    for args in events:
+        if args["kind"] == "LIST":
+            args["resourceVersion"] = str(first_version - 1)
+    events += [{"t": shift(events[-1]["t"], seconds), "stream": "a/pods", "kind": "CLOSE", **more} for seconds, more in endings]
+    for name, values in ("watch", events), ("request", [args for action, args in lines if action == "request"]):
+        (folder / f"{name}.ndjson").write_text("".join(json.dumps(args) + "\n" for args in values))
+    return kubeproof.check(folder, whole_cluster=True)
+
+
 @pytest.mark.parametrize(
     ("is_bound", "wait_s", "verdict"),
     [(True, 90, "holds"), (False, 90, "violated"), (False, 20, "unknown"), (False, 2, "unknown")],
 )
 def test_a_recording_passes_only_if_the_scheduler_has_had_its_time_after_the_last_step(is_bound, wait_s, verdict, tmp_path):
-    recording = Recording(start_cluster()).step(CREATE_SERVICE).step(create(PODS.path("default"), make_pod(name="p", labels={})))
-    lines = deepcopy(recording.lines)
-    events = [args for action, args in lines if action == "watch"]
-    first_version = int(select(lines, "services")[-1]["metadata"]["resourceVersion"])
-    for args in events:
-        if args["kind"] == "LIST":
-            args["resourceVersion"] = str(first_version - 1)
-    if not is_bound:
-        created = next(args["t"] for args in events if args["stream"] == "a/pods" and args["kind"] == "EVENT")
-        events = [args for args in events if args["t"] <= created]
-    events.append({"t": shift(events[-1]["t"], wait_s), "stream": "a/pods", "kind": "CLOSE"})
-    for name, values in ("watch", events), ("request", [args for action, args in lines if action == "request"]):
-        (tmp_path / f"{name}.ndjson").write_text("".join(json.dumps(args) + "\n" for args in values))
-    outcome = kubeproof.check(tmp_path, whole_cluster=True)
+    outcome = check_recorded(record_pod() if is_bound else drop_binding(record_pod()), tmp_path, (wait_s, {}))
     assert outcome.verdict == verdict, outcome.text
-    assert ("record for 60 s after your last request" in outcome.text) == (verdict == "unknown")
+    fixes = [line for line in outcome.text.splitlines() if line.startswith("  fix:")]
+    assert (fixes == [f"  fix:  {RECORD_LONGER}"]) == (verdict == "unknown")
 
 
-def test_a_rule_that_a_short_rest_skips_is_named_as_not_checked(lines):
-    trace = make_trace(lines)
-    whole = check_trace(trace, DEFAULT_RELEASE)
-    trace.rests[:-1] = [rest._replace(is_short=True) for rest in trace.rests[:-1]]
-    short = check_trace(trace, DEFAULT_RELEASE)
-    assert "pods_that_fit_are_bound" in short.outside.keys() - whole.outside.keys()
-    assert {*whole.checked} <= {*short.checked, *short.outside}
+def test_a_short_pause_after_a_finished_step_skips_no_rule(tmp_path):
+    assert check_recorded(record_pod(), tmp_path, (90, {})).properties["pods_that_fit_are_bound"] == "holds"
+
+
+def test_work_that_is_unfinished_at_a_short_rest_is_named_and_is_no_violation():
+    trace = make_trace(drop_binding(record_pod()))
+    trace.rests[:] = [rest._replace(is_short=True) for rest in trace.rests]
+    account = check_trace(trace, DEFAULT_RELEASE)
+    assert not account.findings
+    assert [id_ for id_, reason in account.outside.items() if "pause for 60 s" in reason] == ["pods_that_fit_are_bound"]
+    assert "scheduler had not yet made" in account.outside[OTHER_WRITES]
+
+
+def test_what_keeps_a_cluster_from_resting_is_named(tmp_path):
+    template = {"spec": make_pod()["spec"] | {"restartPolicy": "Never"}}
+    spec = {"schedule": "* * * * *", "jobTemplate": {"spec": {"template": template}}}
+    recording = Recording(start_cluster(is_complete=True))
+    recording.step(create("/apis/batch/v1/namespaces/default/cronjobs", {"metadata": {"name": "tick"}, "spec": spec}))
+    recording.cluster.run_for(130)
+    outcome = check_recorded(recording.lines, tmp_path, (3, {}))
+    assert outcome.verdict == "unknown", outcome.text
+    assert "has still changed CronJob default/tick, or" in outcome.text
+    assert "  fix:  suspend or delete" in outcome.text
+
+
+@pytest.mark.parametrize(("later", "named"), [("CLOSE", "the watch of pods has failed"), ("WATCH", "a watch has failed")])
+def test_a_failed_watch_is_named_as_the_cause_of_an_early_end(later, named, tmp_path):
+    outcome = check_recorded(record_pod(), tmp_path, (40, {"error": "status 500"}), (90, {"kind": later}))
+    assert outcome.verdict == "unknown", outcome.text
+    assert named in outcome.text
+    assert "  fix:  remove the cause of the error" in outcome.text
 
 
 @pytest.mark.parametrize(("lasts_s", "error", "rests"), [(2, None, 1), (2, "status 500", 0), (0.01, None, 0)])
