@@ -91,29 +91,47 @@ def check_against(
             properties = [claim for claim in properties if claim.source]
         return check_as_released(spec, logs, limits, properties)
 
-    def check_steps(texts: Sequence[_Text]) -> CheckedTrace:
+    def check_steps(spec: Specification, texts: Sequence[_Text]) -> CheckedTrace:
+        if cache_lag_s is not None:
+            raise InvalidInput(paths[0], None, "expected logs of Kubernetes with --cache-lag, got steps of a specification")
+        refuse_hazards()
+        if name not in earlier.NAMES or without:
+            return check_logs(spec, [_read_log(spec, text, limits) for text in texts])
+        # A pipe can be read only once.
+        kept = [(text, [*read_ahead(text.path, text.chunks)]) for text in texts if text.chunks]
+
+        def read(vocabulary: Specification) -> list[Log]:
+            return [_read_log(vocabulary, text._replace(chunks=iter(chunks)), limits) for text, chunks in kept]
+
+        return check_in_own_vocabulary(spec, read, check_logs)
+
+    def check_shipped(texts: Sequence[_Text]) -> CheckedTrace:
         with apply_limits(limits), open_specification(name, without) as spec:
-            if name not in earlier.NAMES or without:
-                return check_logs(spec, [_read_log(spec, text, limits) for text in texts])
-            # A pipe can be read only once.
-            kept = [(text, [*read_ahead(text.path, text.chunks)]) for text in texts if text.chunks]
-
-            def read(vocabulary: Specification) -> list[Log]:
-                return [_read_log(vocabulary, text._replace(chunks=iter(chunks)), limits) for text, chunks in kept]
-
-            return check_in_own_vocabulary(spec, read, check_logs)
+            return check_steps(spec, texts)
 
     def check_real(traces: RealTraces) -> CheckedTrace:
         with apply_limits(limits), ExitStack() as stack:
             return traces.check([stack.enter_context(open_specification(each, without)) for each in traces.specifications])
 
-    def check_design(inputs: RecognisedInputs) -> CheckedTrace:
+    def check_custom(texts: Sequence[_Text], inputs: RecognisedInputs | None) -> CheckedTrace:
+        """Only the user's file tells whether a text of no known format is meant as steps, or is a wrong log for a design."""
+        with apply_limits(limits), import_declaration(name) as found:
+            if isinstance(found, DesignFile):
+                return check_design(found, inputs or recognise(texts))
+            if inputs is None:
+                return check_steps(found.spec, texts)
+            raise refuse_format(name, inputs)
+
+    def check_design(found: DesignFile, inputs: RecognisedInputs) -> CheckedTrace:
         from kubeproof.conformance.designs.checker.logs import check_against_design
 
-        with apply_limits(limits), import_declaration(name) as found:
-            if not isinstance(found, DesignFile):
-                raise refuse_format(name, inputs)
-            return check_against_design(found, inputs.recordings, limits, jobs, forbidden=forbidden, cache_lag_s=cache_lag_s)
+        if not inputs.are_cluster_logs:
+            problem = f"expected an audit log for the design {found.design.name}, got the format {inputs.format.name}"
+            raise InvalidInput(inputs.recordings[0].path, None, f"{problem}: check it with no --spec")
+        return check_against_design(found, inputs.recordings, limits, jobs, forbidden=forbidden, cache_lag_s=cache_lag_s)
+
+    def recognise(texts: Sequence[_Text]) -> RecognisedInputs:
+        return recognise_inputs([(text.path, text.chunks) for text in texts], format_, limits)
 
     def refuse_hazards() -> None:
         if forbidden:
@@ -126,13 +144,10 @@ def check_against(
                 raise InvalidInput(
                     paths[0], None, "expected a real trace with --spec all, such as an audit log: name one specification"
                 )
-            if cache_lag_s is not None:
-                raise InvalidInput(paths[0], None, "expected logs of Kubernetes with --cache-lag, got steps of a specification")
-            refuse_hazards()
-            return FORMAT, partial(check_steps, texts)
-        inputs = recognise_inputs([(text.path, text.chunks) for text in texts], format_, limits)
-        if is_file_name(name) and inputs.are_cluster_logs:
-            return inputs.format.name, partial(check_design, inputs)
+            return FORMAT, partial(check_custom, texts, None) if is_file_name(name) else partial(check_shipped, texts)
+        inputs = recognise(texts)
+        if is_file_name(name):
+            return inputs.format.name, partial(check_custom, texts, inputs)
         refuse_hazards()
         traces = open_real_traces(name, inputs, limits, LogOptions(cache_lag_s=cache_lag_s, jobs=jobs))
         return traces.format, partial(check_real, traces)

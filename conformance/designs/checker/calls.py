@@ -32,6 +32,8 @@ class LoggedCalls:
         self._distinct: dict[tuple[object, ...], Call] = {}
         self.by_place: dict[int, Call] = {}
         """Files may overlap, and then several lines have the same request."""
+        self.has_resource = False
+        """Whether any client has sent a request for a resource of the design."""
 
     def list_calls(self) -> list[Call]:
         """Return each request once."""
@@ -57,6 +59,7 @@ class LoggedCalls:
         resource = qualify_resource(target.resource, target.api_group or group)
         if resource not in self._mapping.by_resource or target.subresource not in STORED_SUBRESOURCES:
             return
+        self.has_resource = True
         user = at(_decode(event.user), "username") or ""
         if user == MANAGER_USER and ACCOUNTS + event.user_agent.rpartition("/")[2] == self._sender:
             user = self._sender  # The user agent ends with the controller's name.

@@ -36,7 +36,8 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails, SpecificationCounts
 from kubeproof.conformance.run.results.details.evidence import Evidence
-from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.logs.bundles.check import check_inputs
 from kubeproof.conformance.systems.kubernetes.logs.check import replay_recordings
@@ -84,6 +85,9 @@ def _check_recordings(
     logs.add_rule(reconstruction)
     files, paths, remarks = replay_recordings(recordings, logs, limits, jobs, calls.take)
     tally = checker.check([*reconstruction.list_events()], reconstruction.get_traffic(), lag_max_s)
+    if not (calls.has_resource or tally.filled):
+        empty = Account(gaps=[_report_unrelated_logs(checker, tally)], outside=tally.unchecked)
+        return CheckedTrace(files.events, empty, remarks=remarks, details=CheckDetails(spec=design.name), files=paths)
 
     account = Account(
         checked=tally.list_checked(),
@@ -118,6 +122,16 @@ def _check_recordings(
         warnings=[*_warn_of_long_lags(tally, lag_max_s, files)] or UNSET,
     )
     return CheckedTrace(files.events, account, remarks=[*claims, *scope, *remarks], details=details, files=paths)
+
+
+def _report_unrelated_logs(checker: DesignChecker, tally: Tally) -> Gap:
+    """Name what the logs lack, instead of each part of the design that was not found in them."""
+    resources = " or ".join(checker.mapping.by_resource)
+    reason = f"the log has no request for {resources}, so it shows nothing of the design {checker.design.name}"
+    fixes = [f"check an audit log of a time at which the operator has worked, from a policy that logs {resources}"]
+    if tally.undeclared:
+        fixes.append(f"correct a `resource` of the design, since the operator writes {join_names(tally.undeclared)}")
+    return Gap(GapKind.UNREAD, reason, (FOLLOWS,), doubts=(Doubt(reason, fixes=tuple(fixes)),))
 
 
 def _list_gaps(checker: DesignChecker, tally: Tally, files: Sources) -> Iterator[Gap]:

@@ -311,6 +311,41 @@ def test_a_wrong_path_is_named_and_lets_no_invariant_about_its_field_hold(design
     assert "no object had a value for Claim.address" in get_remarks(result)
 
 
+@pytest.mark.parametrize("options", [{}, {"cache_lag_s": 5}, {"forbidden": ["one_claim_per_address"]}])
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("", "got an empty file"),
+        ("\n  \n\n", "got an empty file"),
+        ("hello\n", "got 'hello'"),
+        ((EXAMPLES / "raft.log").read_text(), "expected an audit log for the design addresses, got the format raft-facts"),
+    ],
+    ids=["empty", "blank", "text", "raft"],
+)
+def test_a_file_that_is_no_audit_log_is_blamed_and_not_the_design(design, text, words, options):
+    log = design.with_name("audit.log")
+    log.write_text(text)
+    result = check_against(str(design), [str(log)], None, Limits(), **options)
+    assert result.verdict is Verdict.INVALID
+    assert result.message.startswith(str(log))
+    assert words in result.message
+
+
+def test_a_log_without_the_resources_of_the_design_is_named_with_a_fix(design):
+    done = commands.run(["check", str(EXAMPLES / "expiry/audit.log.gz"), "--spec", str(design)], design.parent)
+    first, fix, *_ = done.stdout.splitlines()
+    assert done.returncode == 2
+    assert first.startswith("UNKNOWN  the log has no request for claims.shop.example or records.shop.example, so")
+    assert fix.startswith("  fix:  check an audit log of a time")
+    assert "met these assumptions" not in done.stdout
+
+
+def test_misspelt_resources_are_compared_with_those_that_the_operator_writes(design):
+    design.write_text(design.read_text().replace("s.shop.example", "s.shop.exampel"))
+    [gap] = check_log(design, live_a_life(AuditLog()).events).gaps
+    assert "records.shop.example" in gap.doubts[0].fixes[-1]
+
+
 def test_a_kind_without_any_object_is_named(design):
     edit(design, "ip-{name}", "ip_{name}")
     assert "no object was recognized as Record" in get_remarks(check_log(design, live_a_life(AuditLog()).events))
