@@ -9,7 +9,7 @@
     scope:  what was assumed or not checked
     FAILED: 1 problem (counts, time). -v: what that adds
 
-The first block of a pass says how much was checked, after `extent:`.
+The first block of a pass says how much was checked, after `extent:`. If it is the only block, no blank line follows it.
 All text is escaped here, since an input may contain terminal sequences.
 """
 
@@ -54,8 +54,8 @@ def format_screen(
         opening, passed = tuple(passed), []
     if opening or not blocks:
         blocks.insert(0, _put_after(f"{format_heading(diagnosis.heading)}  ", opening))
-    if not has_failed:
-        blocks[0] += _label("extent:", _shorten(diagnosis.list_extent(), is_verbose=is_verbose))
+    extent = [] if has_failed else _label("extent:", _shorten(diagnosis.list_extent(), is_verbose=is_verbose))
+    blocks[0] += extent
     blocks += map(format_table, diagnosis.tables)
     if is_verbose:
         blocks += map(_format_note, diagnosis.notes)
@@ -66,6 +66,8 @@ def format_screen(
         last += make_printable(f". {label}: {', '.join(omitted)}")
     if diagnosis.patch:  # People save all from its start, so the last line has to be a comment of it.
         blocks += [ending, [*map(keep_whole, diagnosis.patch)], [hang(f"# {last}", "# ")]]
+    elif extent and len(blocks) == 1:  # The labels already set the ending apart, and a terminal may have only 24 lines.
+        blocks[0] += [*ending, hang(last, " " * MARGIN)]
     else:
         blocks.append([*ending, hang(last, " " * MARGIN)])
     return [line for block in blocks if block for line in ("", *block)][1:]

@@ -48,7 +48,7 @@ def test_many_seeds_say_once_what_holds():
 
 def test_a_replay_without_a_violation_says_what_it_has_compared():
     claim = "HOLDS  the replay gives exactly the events in the file, and reproduces no violation"
-    assert tell("replay", ROOT / "traces/good-plain.ndjson")[:-1] == [claim, "extent: 602 events, 1 property checked", ""]
+    assert tell("replay", ROOT / "traces/good-plain.ndjson")[:-1] == [claim, "extent: 602 events, 1 property checked"]
 
 
 def test_replays_give_their_advice_once(tmp_path):

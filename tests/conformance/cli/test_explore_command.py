@@ -32,7 +32,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert "cases that no run within these bounds has reached: conflict, fell back from the fast path" in lines
     assert "probability that a state was missed: at most 6.2e-15" in lines
     *short, last = (line.strip() for line in kubeproof(tmp_path, "explore", "election-failover").stdout.splitlines())
-    assert short == [*lines[:4], "and 6 more properties", "extent: 479 states, 10 properties checked", *lines[-4:-1]]
+    assert short == [*lines[:4], "and 6 more properties", "extent: 479 states, 10 properties checked", *lines[-3:-1]]
     assert last.endswith("-v: scenario, more properties, bounds, statistics")
 
 

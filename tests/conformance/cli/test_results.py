@@ -40,15 +40,15 @@ def run(command, columns=None):
         "manifests docs/examples/api.yaml --event install --jobs 1",
     ],
 )
-def test_a_result_that_holds_has_at_most_seven_lines(command):
+def test_a_result_that_holds_has_at_most_six_lines(command):
     done = run(command)
     assert done.returncode == 0
-    assert len(done.stdout.splitlines()) <= 7
+    assert len(done.stdout.splitlines()) <= 6
 
 
 def test_a_found_bug_has_at_most_six_lines_before_the_ending():
     done = run("bugs raft-vote-granted-twice")
-    block, ending = done.stdout.split("\n\n")
+    block, ending = done.stdout.split("\nok: ")
     assert (done.returncode, len(ending.splitlines())) == (0, 2)
     assert len(block.splitlines()) <= 6
 
@@ -57,7 +57,7 @@ def test_a_found_bug_has_at_most_six_lines_before_the_ending():
 def test_a_result_with_hazards_fits_a_screen(columns):
     done = run("explore failover --set fault=pause deletions=0 --jobs 1", columns)
     assert (done.returncode, done.stdout.split()[0]) == (0, "HAZARD")
-    assert len(done.stdout.splitlines()) <= 25
+    assert len(done.stdout.splitlines()) <= 24
 
 
 def test_a_search_without_faults_counts_none():

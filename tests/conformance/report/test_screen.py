@@ -164,7 +164,10 @@ def test_an_interrupted_command_prints_what_it_has_found(capsys, error):
 def test_the_first_block_of_a_pass_says_how_much_was_checked(problems):
     diagnosis = Diagnosis(problems, passed=("no violation",), scope=("6 nodes",), counts=("2 of 26 writes checked",))
     lines = format_screen(diagnosis, has_failed=False)
-    assert lines[lines.index("") - 1] == "extent: 2 of 26 writes checked"
+    assert "extent: 2 of 26 writes checked" in lines
+    assert "" not in lines
+    with_table = format_screen(merge([diagnosis, Diagnosis(tables=(make_table([["a"], ["b"]]),))]), has_failed=False)
+    assert with_table[with_table.index("") - 1] == "extent: 2 of 26 writes checked"
     assert "extent:" not in "".join(format_screen(diagnosis, has_failed=True))
 
 
@@ -173,7 +176,7 @@ def test_a_pass_of_several_inputs_names_those_that_were_checked_in_part():
     part = Details(properties={"a": Verdict.HOLDS}, not_judged={"b": "no data"})
     presenters = [Presenter(Result(name, "check", Verdict.HOLDS, details=each)) for name, each in (("x", whole), ("y", part))]
     extent = ["2 of 2 checks passed", "y: 1 property checked, 1 not checked"]
-    assert f"\nextent: {extent[0]}\n        {extent[1]}\n\n" in format_plain_text(presenters)
+    assert f"\nextent: {extent[0]}\n        {extent[1]}\n" in format_plain_text(presenters)
     page = BytesIO()
     write_report(page, presenters)
     assert all(f">{line}</p>" in page.getvalue().decode() for line in extent)

@@ -464,7 +464,7 @@ def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeyp
         assert private not in text.replace("whole control plane", "")
     unspecified = text[text.index("these components have no specification") : text.index("for 1 property, the proof")]
     assert unspecified.count("\n") <= 3
-    assert len(text.replace(unspecified, "").splitlines()) <= 25
+    assert len(text.replace(unspecified, "").splitlines()) <= 24
     assert max(map(len, text.splitlines())) <= 100
 
 

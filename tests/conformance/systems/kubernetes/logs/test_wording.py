@@ -40,7 +40,7 @@ def test_holds_says_how_far_it_reaches(tell):
     assert first == "HOLDS  no violation in 2 versions of pod shop/web"
     assert second.strip() == "checked: moves of pods between nodes, the order of watch events and 3 more"
     assert rest[0].startswith("extent: 2 events, 5 properties checked, ")
-    assert rest[2].startswith("scope:  not checked: bindings against taints (")
+    assert rest[1].startswith("scope:  not checked: bindings against taints (")
 
 
 def test_an_accepted_write_is_not_called_rejected(tell):
