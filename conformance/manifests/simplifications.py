@@ -478,7 +478,7 @@ EXACT = (
         "empty_nodes",
         "reduction",
         "Of many equal nodes without pods of the searched workloads, a few are kept, and one stands in for the rest. The search "
-        "is repeated with more if it uses them up, and with all if it finds a violation. This is not done for DaemonSets, "
+        "is repeated with more if it uses them up, and a counterexample is repeated with all. This is not done for DaemonSets, "
         "failovers or workloads that may preempt each other.",
         fields=("nodes", *OF_NODES),
         remedy="The search of an invariant that lists nodes, or reads their names in pods, does not use it.",

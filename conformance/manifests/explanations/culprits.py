@@ -84,7 +84,7 @@ class _Suspects:
     def __init__(self, example: Counterexample, inputs: Inputs) -> None:
         self._example = example
         self._inputs = inputs
-        self._objects = {make_ref(value): value for value in inputs.objects}
+        self._objects = inputs.by_ref
         self._workloads = example.workloads
         self._subject = example.violation.objects[:1]
 
@@ -104,7 +104,7 @@ class _Suspects:
 
     def _list_for_cause(self, cause: Cause) -> Iterator[Culprit]:
         workloads = self._workloads
-        blocking = [budget for write in self._example.blocked for budget in write.budgets if budget in self._list_budgets()]
+        blocking = self._select_covering(budget for write in self._example.blocked for budget in write.budgets)
         match cause.reason, cause.details:
             case Reason.STRICT_BUDGET, ():
                 yield from self._find(blocking, *LIMITS)
@@ -155,7 +155,7 @@ class _Suspects:
         if "preempt" in verbs:
             yield from self._find(workloads, "priorityClassName")
         if "evict" in verbs:
-            yield from self._find(self._list_budgets(), *LIMITS)
+            yield from self._find(self._select_covering(self._list_kind(BUDGET)), *LIMITS)
         if "apply" in verbs:
             yield from self._find(workloads, "strategy type", value="Recreate")
             yield from (each for each in self._find(workloads, "rollingUpdate maxUnavailable") if each[1].value not in (0, "0%"))
@@ -220,8 +220,10 @@ class _Suspects:
         namespaces = {ref.namespace for ref in self._workloads}
         return [ref for ref in self._objects if ref.kind == kind and ref.namespace in namespaces]
 
-    def _list_budgets(self) -> list[Ref]:
-        return [ref for ref in self._list_kind(BUDGET) if {*self._workloads} & {*find_selected(ref, self._objects)}]
+    def _select_covering(self, budgets: Iterable[Ref]) -> list[Ref]:
+        """Return those of some budgets that select one of the workloads."""
+        own = {ref: self._objects[ref] for ref in self._workloads if ref in self._objects}
+        return [ref for ref in budgets if ref in self._objects and find_selected(ref, own | {ref: self._objects[ref]})]
 
 
 def _ends_with(keys: Keys, ending: list[str]) -> bool:

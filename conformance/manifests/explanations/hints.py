@@ -9,7 +9,7 @@ from kubeproof.conformance.manifests.model.causes import Cause, Reason
 from kubeproof.conformance.manifests.outcomes import Counterexample
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.fields import get_field
-from kubeproof.conformance.systems.kubernetes.objects.references import Ref, make_ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
 VOLUME_RULES = frozenset(("VolumeBinding", "VolumeRestrictions", "VolumeZone"))
 EXCLUSIVE_MODES = {"ReadWriteOnce": "node", "ReadWriteOncePod": "pod"}
@@ -49,7 +49,7 @@ def find_shared_claim(example: Counterexample, inputs: Inputs) -> SharedClaim | 
     if not any(map(_is_about_volume, example.causes)):
         return None
     last = example.steps[-1].placement if example.steps else example.start
-    objects = {make_ref(value): value for value in inputs.objects}
+    objects = inputs.by_ref
     for ref in example.workloads:
         pods = [pod for pod in last.pods if pod.workload == ref and pod.phase != "terminating"]
         # The old and the new pod of a single replica are a matter of the strategy.

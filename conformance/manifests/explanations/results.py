@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Collection, Hashable, Iterable, Sequence
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from zlib import crc32
 
@@ -42,7 +42,7 @@ from kubeproof.conformance.manifests.explanations.values import ValuesFinder
 from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.manifests.planning.explorer import Explorer
-from kubeproof.conformance.manifests.planning.starts import derive_problem, is_installed_at_minimum, resize
+from kubeproof.conformance.manifests.planning.starts import derive_problem, find_installed_at_minimum, resize
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.accepted import LEFT_OUT, Acceptance, format_entry
 from kubeproof.conformance.manifests.reading.reading import Inputs
@@ -275,6 +275,7 @@ class _Reporter:
     offers_entries: bool = True
     """Whether each violation gets the entry that accepts it."""
     set_values: SetValues | None = None
+    _concealed: dict[Hashable, runs.Concealed] = field(default_factory=dict)
 
     def build_result(self, outcome: Outcome, account: Account, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
@@ -284,6 +285,7 @@ class _Reporter:
             (example.violation.property, example.violation.code, *example.violation.objects): example
             for example in outcome.counterexamples
         }
+        at_minimum = find_installed_at_minimum(self.problem, outcome.event) if examples else set()
         violations: list[ManifestViolation] = []
         accepted = []
         for finding in account.findings:
@@ -298,7 +300,7 @@ class _Reporter:
             if finding.excuse:
                 accepted.append(_report_accepted(example, finding.excuse.effect))
             else:
-                violation = self._report_violation(example, len(violations) + 1)
+                violation = self._report_violation(example, len(violations) + 1, at_minimum)
                 violations.append(self._add_entry(violation, [*finding.objects, *example.workloads]))
         details = basis | EvidenceDetails(line=None, evidence=[])
         details.event = outcome.event
@@ -327,7 +329,7 @@ class _Reporter:
             violation.accept = format_entry(violation.property, owner, if_slow=bool(violation.slow_components))
         return violation
 
-    def _report_violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
+    def _report_violation(self, counterexample: Counterexample, number: int, at_minimum: Collection[Ref]) -> ManifestViolation:
         places = self._locate(counterexample)
         run = None
         needs_secrets = any(invariant.reads_secrets for invariant in self._find_invariants(counterexample))
@@ -335,17 +337,11 @@ class _Reporter:
             run = str(Path(self.out, self._name_run_file(counterexample)))
             with write_atomically(run) as file:
                 source = f"kubeproof manifests {self.subject} --event {counterexample.event}"
-                problem = derive_problem(self.problem, counterexample.event, is_at_minimum=counterexample.is_at_minimum)
-                problem = resize(problem, dict(counterexample.sizes))
-                if not counterexample.group:
-                    assessment = self.inputs.assessment
-                    old = tuple(assessment.deployed) if any(each.reads_old_object for each in assessment.evaluated) else None
-                    problem = Problem(tuple(assessment.objects), old, tuple(assessment.evaluated), release=self.problem.release)
-                runs.write(file, source, problem, counterexample, places, self.set_values or SetValues())
+                runs.write(file, source, self._conceal(counterexample), counterexample, places, self.set_values or SetValues())
         advice = (
             self.adviser.suggest(counterexample, self.inputs.origins) if self.adviser and counterexample.group else Advice([])
         )
-        if not counterexample.sizes and is_installed_at_minimum(self.problem, counterexample.event, counterexample.workloads):
+        if not counterexample.sizes and any(ref in at_minimum for ref in counterexample.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
         violation = describe_incident(counterexample, places)
         violation.counterexample = run
@@ -361,6 +357,20 @@ class _Reporter:
         elif not advice.suggestions:
             violation.advice = counterexample.violation.advice or f"{choose_hint(counterexample, self.inputs)} (not tested)"
         return violation
+
+    def _conceal(self, example: Counterexample) -> runs.Concealed:
+        """Return the problem in which a counterexample happens. Most of them share one, which may be the dump of a cluster."""
+        key = example.event, example.is_at_minimum, example.sizes, bool(example.group)
+        if key not in self._concealed:
+            if example.group:
+                problem = derive_problem(self.problem, example.event, is_at_minimum=example.is_at_minimum)
+                problem = resize(problem, dict(example.sizes))
+            else:
+                assessment = self.inputs.assessment
+                old = tuple(assessment.deployed) if any(each.reads_old_object for each in assessment.evaluated) else None
+                problem = Problem(tuple(assessment.objects), old, tuple(assessment.evaluated), release=self.problem.release)
+            self._concealed[key] = runs.conceal_problem(problem)
+        return self._concealed[key]
 
     def _name_run_file(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""

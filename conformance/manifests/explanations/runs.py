@@ -147,10 +147,35 @@ class Retraced(NamedTuple):
     events: int
 
 
+class Concealed(NamedTuple):
+    """A problem with the events of its objects, which all Runs of that problem share."""
+
+    problem: Problem
+    objects: Sequence[Event]
+    has_placeholders: bool
+
+
+def conceal_problem(problem: Problem) -> Concealed:
+    """Return the objects of a problem as a Run has them: with confidential values only if an invariant may read these."""
+    concealer = Concealer(
+        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants),
+        known=collect_values([*(problem.old or ()), *problem.objects, *problem.written]),
+        shows_annotations=True,
+    )
+    objects = [
+        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
+        for action, given in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
+        for value in given
+        if value["kind"] != "Secret"
+    ]
+    return Concealed(problem, objects, bool(concealer.placeholders))
+
+
 def write(
-    file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place], values: SetValues
+    file: LineSink, source: str, concealed: Concealed, counterexample: Counterexample, places: Sequence[Place], values: SetValues
 ) -> None:
-    """Write the Run of a counterexample. It has confidential values only if an invariant may read them."""
+    """Write the Run of a counterexample."""
+    problem, objects, has_placeholders = concealed
     violation = counterexample.violation
     options = _Options(
         counterexample.event,
@@ -169,20 +194,9 @@ def write(
         problem.deployer,
         minor=problem.minor or UNSET,
     )
-    concealer = Concealer(
-        lambda field: any(invariant.may_read(*field) for invariant in problem.invariants),
-        known=collect_values([*(problem.old or ()), *problem.objects, *problem.written]),
-        shows_annotations=True,
-    )
-    objects = [
-        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: format_ref(make_ref(value))})
-        for action, given in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects), (WRITTEN_OBJECT, problem.written))
-        for value in given
-        if value["kind"] != "Secret"
-    ]
     if problem.invariants or counterexample.detail:
         options.detail = counterexample.detail
-    if concealer.placeholders or values.texts:
+    if has_placeholders or values.texts:
         options.digests = dict(counterexample.digests)
     header = Header(system=SYSTEM, source=source, options=msgspec.to_builtins(options))
     if values.texts:

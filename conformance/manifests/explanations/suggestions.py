@@ -130,6 +130,9 @@ class Adviser:
         found: list[Suggestion] = []
         failures: list[str] = []
         try:
+            # Even to propose remedies takes long in the dump of a cluster, and only explored ones need no further states.
+            if not any(group in (counterexample.group, ()) for _, group, *_ in self._outcomes):
+                self._require_states()
             for chosen in self._search_combinations(counterexample, failures):
                 found.append(self._build_suggestion(counterexample, chosen, origins))
                 found[-1].values = self._find_values(counterexample, _merge_changes(chosen), is_harmless=bool(chosen[-1].objects))

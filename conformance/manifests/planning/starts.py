@@ -58,12 +58,12 @@ def derive_problem(problem: Problem, event: str, *, is_at_minimum: bool) -> Prob
     return _scale_to_minimum(problem) if is_at_minimum else problem
 
 
-def is_installed_at_minimum(problem: Problem, event: str, workloads: Collection[Ref]) -> bool:
-    """Return whether one of some workloads starts an event at its autoscaler's minimum, without having been scaled down."""
+def find_installed_at_minimum(problem: Problem, event: str) -> set[Ref]:
+    """Return the workloads that start an event at their autoscaler's minimum, without having been scaled down."""
     objects = problem.objects if _starts_after_change(problem, event) else _get_installed(problem)
     limits = find_autoscaler_limits(objects)
     specs = {make_ref(value): value.get("spec", {}) for value in objects}
-    return any(ref in limits and specs.get(ref, {}).get("replicas") == limits[ref][0] for ref in workloads)
+    return {ref for ref, (least, _) in limits.items() if specs.get(ref, {}).get("replicas") == least}
 
 
 def _apply_change(problem: Problem) -> Problem:

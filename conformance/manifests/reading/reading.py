@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 
 from kubeproof.conformance.manifests.applications.ledger import record, record_values
 from kubeproof.conformance.manifests.model.cluster.needs import validate_needs
@@ -109,7 +110,7 @@ class OnlyLeftOut(NoWorkload):
         return OnlyLeftOut, (self.args[0], self.gap)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Inputs:
     """The objects of a Problem, and what a report says about them."""
 
@@ -159,6 +160,11 @@ class Inputs:
     choice: ReleaseChoice = DEFAULT_CHOICE
     former_choice: ReleaseChoice | None = None
     """The release of the deployed version, if it differs."""
+
+    @cached_property
+    def by_ref(self) -> Mapping[Ref, Json]:
+        """The objects by their references. A dump has thousands of them, and each violation looks up a few."""
+        return {make_ref(value): value for value in self.objects}
 
     def add_deployed(self, deployed: Inputs) -> Inputs:
         """Return the inputs with the objects of another version as the deployed ones."""

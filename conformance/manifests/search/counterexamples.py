@@ -8,7 +8,7 @@ violation without a search, and `imitate` for the steps that an equal workload h
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.manifests.model.cluster.workloads import Workload
@@ -46,17 +46,18 @@ class Diverged(Exception):
 
 
 def build_counterexample(search: Search, event: str, target: Target, path: Path) -> Counterexample:
-    """Return the counterexample for a path that a search has found."""
-    run = _Replay(search, event, notes_overtakings=_is_order_told(search.world.scope, target))
-    canonical = search.world.topology.canonicalize
-    for stage, states in enumerate(path):
-        if stage:
+    """Return the counterexample for a path that a search has found. It has all nodes, even if the search has omitted some."""
+    world = search.world
+    is_order_told = _is_order_told(world.scope, target)
+    run = _Replay(search, event, notes_overtakings=is_order_told)
+    run.follow_path(path)
+    if world.topology.omitted:
+        keys = [step.key for step in run.steps]
+        whole = World(world.scope, world.effort, world.crowding.mode, world.reductions, world.topology.depth)
+        run = _Replay(Search(whole), event, notes_overtakings=is_order_told)
+        run.follow_keys(keys, world.topology.number)
+        while run.stage + 1 < len(path):
             run.start_next_stage()
-        for wanted in states[1:]:
-            if isinstance(wanted, Move):
-                run.take(wanted)
-            else:
-                run.take(next(move for move in run.generate_moves() if canonical(move.state) == wanted))
     # For a livelock, keep going until a state repeats, so that the counterexample contains the loop.
     while target == LIVELOCK and run.find_loop() is None:
         run.take(next(run.generate_moves()))
@@ -110,16 +111,7 @@ def walk(
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
     run = _start_replay(_rebuild_scope(cluster, workloads, event, name, detail), limits or Limits())
-    for index, key in enumerate(keys):
-        while run.can_start_next_stage():
-            run.start_next_stage()
-        move = next(
-            (candidate for candidate in run.generate_moves(key.split(" ")[0]) if run.narration.compute_key(candidate) == key),
-            None,
-        )
-        if move is None:
-            raise Diverged(index, key)
-        run.take(move)
+    run.follow_keys(keys)
     return run.finish(name, subject and Ref(*subject))
 
 
@@ -200,41 +192,64 @@ class _Replay:
         self._burst = ""
         self._overtaken_by_burst: set[str] = set()
         self._event = event
-        self._stage = 0
+        self.stage = 0
         self.narration = Narration(search.world, search.first, search.first_pods)
         self._start = self.narration.describe_placement()
-        self._steps: list[Step] = []
+        self.steps: list[Step] = []
         self._states: list[State] = [search.first]
 
     def generate_moves(self, actor: str = "") -> Iterator[Move]:
         """Return the moves that are possible now, of one actor or of all."""
-        sources = self._search.moves[self._stage].list_sources(self.narration.state)
+        sources = self._search.moves[self.stage].list_sources(self.narration.state)
         return (move for _, source in sources for move in source if actor in ("", move.actor))
 
     def take(self, move: Move) -> None:
         """Take a move."""
-        if self._notes_overtakings and self._stage:
+        if self._notes_overtakings and self.stage:
             self._note_overtakings(move)
             self._note_skipped_status(move)
-        self._steps.append(self.narration.take(self._search.stages[self._stage].name, move))
+        self.steps.append(self.narration.take(self._search.stages[self.stage].name, move))
         self._states.append(move.state)
+
+    def follow_path(self, path: Path) -> None:
+        """Take the steps of a path that the search has found."""
+        canonical = self._search.world.topology.canonicalize
+        for stage, states in enumerate(path):
+            if stage:
+                self.start_next_stage()
+            for wanted in states[1:]:
+                if isinstance(wanted, Move):
+                    self.take(wanted)
+                else:
+                    self.take(next(move for move in self.generate_moves() if canonical(move.state) == wanted))
+
+    def follow_keys(self, keys: Sequence[str], nodes: Container[str] | None = None) -> None:
+        """Take the steps with some keys, which may be those of a topology with only some `nodes`. Raises Diverged."""
+        for index, key in enumerate(keys):
+            while self.can_start_next_stage():
+                self.start_next_stage()
+            moves = self.generate_moves(key.split(" ")[0])
+            move = next((move for move in moves if self.narration.compute_key(move, nodes) == key), None)
+            if move is None:
+                raise Diverged(index, key)
+            self.take(move)
 
     def can_start_next_stage(self) -> bool:
         """Whether this stage has converged, and another one follows."""
-        return self._stage + 1 < len(self._search.stages) and self._has_converged()
+        return self.stage + 1 < len(self._search.stages) and self._has_converged()
 
     def start_next_stage(self) -> None:
         """Start the next stage."""
-        self._stage += 1
+        self.stage += 1
         self._open_syncs = ()
         self.narration.state = self._states[-1] = self._search.judge.start_stage(
-            self.narration.state, self._search.stages[self._stage]
+            self.narration.state, self._search.stages[self.stage]
         )
 
     def find_loop(self) -> int | None:
         """Return the number of steps after which the current state first occurred, or None if it is new."""
         first = self._states.index(self._states[-1])
-        return first if first < len(self._steps) else None
+        return first if first < len(self.steps) else None
 
     def finish(self, name: str, subject: Ref | None, code: str = "") -> Counterexample | None:
         """Return the counterexample if a property fails now, or at the start of a later stage. Prefer one with this `code`."""
@@ -259,7 +274,7 @@ class _Replay:
             violation: Violation | None = Finding(LIVELOCK[0], message, objects=workloads[:1])
         else:
             workloads = self._list_concerned(target[1])
-            found = self._search.find_violations(self._stage, state, is_at_rest=self._has_converged())
+            found = self._search.find_violations(self.stage, state, is_at_rest=self._has_converged())
             # A Run has no code of an offence, and an old one not even the offender.
             fitting = [failed for failed in found if failed.property == target[0] and target[1] in (None, *failed.objects[:1])]
             violation = max(fitting, key=lambda failed: get_target(failed) == target, default=None)
@@ -269,15 +284,15 @@ class _Replay:
         group = tuple([workload.ref for workload in world.group.workloads])
         obstacles = dict.fromkeys(self.narration.list_obstacles(reconciling, workloads or group))
         violation = violation._replace(evidence=tuple(obstacles))
-        causes = self._search.judge.list_causes(state, self._search.stages[self._stage], violation, workloads)
+        causes = self._search.judge.list_causes(state, self._search.stages[self.stage], violation, workloads)
         return Counterexample(
             self._event,
             violation,
             workloads,
             group,
             self._start,
-            tuple(self._steps),
-            (*self.narration.list_blocked(reconciling), *self._search.moves[self._stage].list_rejected(state)),
+            tuple(self.steps),
+            (*self.narration.list_blocked(reconciling), *self._search.moves[self.stage].list_rejected(state)),
             loop,
             digests=tuple(sorted(world.templates.digests.items())),
             causes=tuple(dict.fromkeys(causes)),
@@ -295,18 +310,18 @@ class _Replay:
         if not kind:
             self._overtaken_by_burst = set()
         elif kind != self._burst:
-            enabled, _ = peek_moves(self._search.moves[self._stage].list_sources(self.narration.state))
+            enabled, _ = peek_moves(self._search.moves[self.stage].list_sources(self.narration.state))
             self._overtaken_by_burst = find_overtaken(world, move, enabled, self._burst)
         self._burst = kind
         for component in self._overtaken_by_burst:
-            self._overtakings[component] = Overtaking(component, len(self._steps))
+            self._overtakings[component] = Overtaking(component, len(self.steps))
 
     def _note_skipped_status(self, move: Move) -> None:
         if skips_status(self._open_syncs, move):
             if move.actor == CONFLICTING:
-                self._conflict = len(self._steps)
+                self._conflict = len(self.steps)
             else:
-                self._skips[move.actor] = Overtaking(move.actor, len(self._steps), skips_status=True)
+                self._skips[move.actor] = Overtaking(move.actor, len(self.steps), skips_status=True)
         self._open_syncs = advance_syncs(self._open_syncs, move)
 
     def _has_converged(self) -> bool:
@@ -317,7 +332,7 @@ class _Replay:
         states = [self.narration.state]
         visited = {*states}
         for state in states:
-            moves = self._search.moves[self._stage].list_necessary(state)
+            moves = self._search.moves[self.stage].list_necessary(state)
             if not moves:
                 return True
             new = dict.fromkeys([self._search.world.topology.canonicalize(move.state) for move in moves])
@@ -327,7 +342,7 @@ class _Replay:
 
     def _list_looping(self, loop: int) -> tuple[Ref, ...]:
         """Return the workloads whose pods are written in a loop."""
-        steps = self._steps[loop:]
+        steps = self.steps[loop:]
         names = {write.target.name for step in steps for write in step.writes if write.target.kind == "Pod"}
         workloads = [*dict.fromkeys([pod.workload for step in steps for pod in step.placement.pods if pod.name in names])]
         return tuple(workloads or [self._search.world.group.workloads[0].ref])

@@ -6,7 +6,7 @@ An over-approximation has more behaviours than the cluster, so it can only prove
 1. Counting arguments (`census`, `counting`, `places`), separate searches (`sharing`, `combining`), or a search in which
    similar nodes are *merged*. All over-approximate.
 2. A search on the real nodes. If other groups compete for capacity, it is *widened* by the placements that they could force.
-   It omits most empty nodes of a large cluster (`model/world/topology.py`), and is repeated with them if it finds a violation.
+   It omits most empty nodes of a large cluster (`model/world/topology.py`).
 3. If that widening made a difference, a search of the group *alone*.
 
 When a search exceeds its effort, walks look for the remaining suspects. `tasks` calls `examine` for each task.
@@ -36,7 +36,7 @@ from kubeproof.conformance.manifests.search.combining import combine, split_scop
 from kubeproof.conformance.manifests.search.counterexamples import build_counterexample
 from kubeproof.conformance.manifests.search.counting import start_counting
 from kubeproof.conformance.manifests.search.places import find_bad_placements
-from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings, NeedsAllNodes, Search
+from kubeproof.conformance.manifests.search.search import ANY_OFFENDER, Findings, Search
 from kubeproof.conformance.manifests.search.sharing import Sharing, find_outages_with_jobs, find_sharing
 from kubeproof.conformance.manifests.search.tally import EVICTING
 from kubeproof.conformance.manifests.search.walkers import Witness
@@ -327,17 +327,16 @@ class _Examiner:
             self._spares = None
         while True:
             self._effort.allow(inf)
-            search = Search(
-                World(self._scope, self._effort, mode, self._reductions, self._depth, self._spares), self._select_reported
-            )
+            search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth, self._spares))
             self._searches.append(search)
             try:
                 self._run(search, mode)
             except NeedsDepth:
                 self._depth *= 2
-            except (NeedsSpares, NeedsAllNodes) as need:
+            except NeedsSpares:
                 self._searches.pop()  # The next search visits the same states.
-                self._spares = 2 * self._spares if self._spares and isinstance(need, NeedsSpares) else None
+                assert self._spares
+                self._spares *= 2
             else:
                 return search
             finally:

@@ -9,7 +9,7 @@ computes the key by which a replay recognizes a step. `counterexamples` drives i
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Container, Iterable, Iterator
 from typing import NamedTuple
 from zlib import crc32
 
@@ -72,15 +72,20 @@ class Narration:
         """The oldest first, apart from those of the first state."""
         self._taken = {named.name for named in self._pods}
         self._created: Counter[str] = Counter()
-        self._order = [world.topology.number[node["metadata"]["name"]] for node in world.inventory.nodes]
+        self._order = [world.topology.number[name] for name in world.scope.cluster.node_classes.sort(world.topology.number)]
 
     def list_writes(self, move: Move) -> tuple[Write, ...]:
         """Return what a move would write."""
         return self._name_changes(move).writes
 
-    def compute_key(self, move: Move) -> str:
-        """Return a key that identifies a move among the possible ones, whichever reductions are enabled."""
+    def compute_key(self, move: Move, nodes: Container[str] | None = None) -> str:
+        """Return a key that identifies a move among the possible ones, whichever reductions are enabled.
+
+        An abridged topology lacks the writes to the other nodes of a lost zone. Given its `nodes`, the key lacks them too.
+        """
         writes = sorted(self.list_writes(move), key=repr)
+        if nodes is not None:
+            writes = [write for write in writes if write.target.kind != "Node" or write.target.name in nodes]
         digest = crc32(repr([writes, len(move.state.agenda)]).encode())
         return f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
 

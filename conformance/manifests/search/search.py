@@ -47,10 +47,6 @@ WALK_STEPS = 40
 """A walk takes at most so many steps for each pod and node."""
 
 
-class NeedsAllNodes(Exception):
-    """A search on an abridged topology has found a violation, whose counterexample has to show every node."""
-
-
 @dataclass
 class Findings:
     """What the searches of a world have found so far."""
@@ -107,14 +103,10 @@ class _Graph:
 
 
 class Search:
-    """Looks for violations in a `World`. It can be resumed after its effort was exhausted.
+    """Looks for violations in a `World`. It can be resumed after its effort was exhausted."""
 
-    On an abridged topology, it raises NeedsAllNodes as soon as it finds a violation that `select_reported` keeps.
-    """
-
-    def __init__(self, world: World, select_reported: Callable[[list[Target]], list[Target]] = list) -> None:
+    def __init__(self, world: World) -> None:
         self.world = world
-        self._select_reported = select_reported
         self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
         self.judge = PropertyChecker(world, self.reconciling)
@@ -212,12 +204,7 @@ class Search:
         for target in map(get_target, violations):
             known = self.findings.paths.get(target)
             if known is None or sum(map(len, known)) > length:
-                self._record(target, [[*states] for states in path])
-
-    def _record(self, target: Target, path: Path) -> None:
-        if self.world.topology.omitted and self._select_reported([target]):
-            raise NeedsAllNodes
-        self.findings.add(target, path)
+                self.findings.add(target, [[*states] for states in path])
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Target] | None) -> None:
         necessary = self.moves[stage].list_necessary
@@ -247,7 +234,7 @@ class Search:
         """Record a livelock of a stage. One in the installation counts for every event, since none could start."""
         is_sought = LIVELOCK not in self.findings.paths and not self.world.scope.detail
         if is_sought and (number := graph.find_livelock()) is not None:
-            self._record(LIVELOCK, self._trace_back(number))
+            self.findings.add(LIVELOCK, self._trace_back(number))
 
     def _add_next_stage(self, before: _Graph) -> None:
         if len(self._graphs) == len(self.stages):
@@ -269,6 +256,8 @@ class Search:
         for graph in reversed(self._graphs):
             path.insert(0, [])
             while number >= 0:
+                # The search may have taken an independent move here, whereas a counterexample looks at all moves.
+                self.world.topology.require_spares(graph.states[number])
                 path[0].insert(0, graph.states[number])
                 number = graph.parents[number]
             number = ~number

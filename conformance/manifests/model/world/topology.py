@@ -135,12 +135,17 @@ class Topology:
 
     def list_representatives(self, state: State) -> list[int]:
         """Return one node, the first, for each combination of block and contents. Raises NeedsSpares."""
+        self.require_spares(state)
         last = len(state.nodes) - 1
         # The nodes are visited in reverse, so that the first one overwrites the others.
         first = dict(zip(zip(self.block_of[::-1], state.nodes[::-1], strict=True), range(last, -1, -1), strict=True))
-        if self.omitted and not self.omitted.keys().isdisjoint(first.values()):
-            raise NeedsSpares
         return sorted(first.values())
+
+    def require_spares(self, state: State) -> None:
+        """Raise NeedsSpares unless each stand-in has the same contents as another node of its block, which ends with it."""
+        for stand_in in self.omitted:
+            if state.nodes.index(state.nodes[stand_in], self.block_of.index(self.block_of[stand_in])) == stand_in:
+                raise NeedsSpares
 
     def collect_names(self, nodes: Collection[int]) -> set[str]:
         """Return the names of some nodes, with those of all that they stand in for."""

@@ -70,7 +70,7 @@ class Reductions(NamedTuple):
     stopping: bool = True
     """The search of an invariant ends once it has found all offenders that there can be."""
     abridging: bool = True
-    """One node stands in for most of the empty nodes that are equal, until a violation is found."""
+    """One node stands in for most of the empty nodes that are equal."""
 
 
 ALL = Reductions()

@@ -47,8 +47,8 @@ def infer_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
             ordered = sorted(
                 by_set.values(), key=lambda members: min(pod["metadata"].get("creationTimestamp", "") for pod in members)
             )
-            current = template_hash(deployment.value["spec"]["template"], None)
-            is_changed = not deployment.is_saved and ordered[-1][0]["metadata"]["labels"][HASH] != current
+            latest = ordered[-1][0]["metadata"]["labels"][HASH]
+            is_changed = not deployment.is_saved and latest != template_hash(deployment.value["spec"]["template"], None)
             # If the manifest has a new template, even the youngest set is an earlier one.
             for age, members in enumerate(reversed(ordered), 1 if is_changed else 0):
                 yield Found(
