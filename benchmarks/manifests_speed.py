@@ -117,9 +117,12 @@ def measure_dump() -> None:
     measure(f"a dump of {NODES} nodes and {WORKLOADS} workloads", [*dump()], ["drain", "zone_loss"])
 
 
-def time_command(nodes: int) -> float:
-    """Return the processor time of the command for a drain in the dump of a cluster."""
+def time_command(nodes: int, *, is_blocked: bool) -> float:
+    """Return the processor time of the command for a drain in a dump. If that `is_blocked`, every fourth budget blocks it."""
     items = b.dump(nodes, 2 * nodes)
+    if is_blocked:
+        for budget in [value for value in items if value["kind"] == "PodDisruptionBudget"][::4]:
+            budget["spec"]["maxUnavailable"] = 0
     for number, value in enumerate(items):
         value["metadata"] |= {"uid": str(number), "resourceVersion": "1"}
     with tempfile.TemporaryDirectory() as folder:
@@ -127,20 +130,23 @@ def time_command(nodes: int) -> float:
         file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}, indent=1))
         command = [sys.executable, "-m", "kubeproof", "manifests", str(file), "--event", "drain", "--jobs", "1"]
         before = sum(os.times()[2:4])
-        subprocess.run(command, env=os.environ | {"KUBEPROOF_NO_CACHE": "1"}, capture_output=True, check=True)
+        done = subprocess.run(command, cwd=folder, env=os.environ | {"KUBEPROOF_NO_CACHE": "1"}, capture_output=True, check=False)
+    if done.returncode != int(is_blocked):
+        sys.exit(f"the command for {nodes:,} nodes has exited with {done.returncode}")
     return sum(os.times()[2:4]) - before
 
 
 def measure_growth() -> None:
     """Time dumps of growing size. The ratios omit the start-up, as the time and the nodes of a tiny dump."""
-    startup = min(time_command(STARTUP_NODES) for _ in range(2))
-    previous = 0.0
-    for nodes in GROWING_NODES:
-        seconds = time_command(nodes)
-        per_node = (seconds - startup) / (nodes - STARTUP_NODES)
-        growth = f", {per_node * nodes / previous:.1f} times the previous one" if previous else ""
-        print(f"the command for a drain of one of {nodes:,} nodes: {seconds:.1f} s{growth}", flush=True)
-        previous = per_node * nodes
+    startup = min(time_command(STARTUP_NODES, is_blocked=False) for _ in range(2))
+    for is_blocked, drain in (False, "a drain"), (True, "a blocked drain"):
+        previous = 0.0
+        for nodes in GROWING_NODES:
+            seconds = time_command(nodes, is_blocked=is_blocked)
+            per_node = (seconds - startup) / (nodes - STARTUP_NODES)
+            growth = f", {per_node * nodes / previous:.1f} times the previous one" if previous else ""
+            print(f"the command for {drain} of one of {nodes:,} nodes: {seconds:.1f} s{growth}", flush=True)
+            previous = per_node * nodes
 
 
 def measure_chart(chart: str) -> None:

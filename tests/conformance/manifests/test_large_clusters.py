@@ -10,6 +10,8 @@ from random import Random
 
 import pytest
 
+from kubeproof.conformance.manifests.explanations import results, suggestions
+from kubeproof.conformance.manifests.explanations.results import check_manifests
 from kubeproof.conformance.manifests.model.cluster.api import try_eviction
 from kubeproof.conformance.manifests.model.cluster.capacity import Capacity, Demand
 from kubeproof.conformance.manifests.model.cluster.inventory import Inventory
@@ -23,12 +25,15 @@ from kubeproof.conformance.manifests.model.world.traits import ALL
 from kubeproof.conformance.manifests.model.world.world import Cluster, Scope, World
 from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.planning.exploration import explore
+from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.reading import read_inputs
 from kubeproof.conformance.manifests.search.deciding import decide_invariants
 from kubeproof.conformance.manifests.search.examination import examine
+from kubeproof.conformance.manifests.search.search import Search
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.objects.confidential import collect_values
 from kubeproof.impl.apiserver.selectors import Requirement, Selector
 from tests.conformance.manifests import builders as b
 from tests.sampling import sample
@@ -57,6 +62,32 @@ def test_no_function_is_called_for_each_pair_of_workloads_or_nodes(tmp_path) -> 
     assert [code for code, calls in large.items() if calls >= 27**2 and calls > 4 * small[code]] == []
 
 
+def count_calls_for_violations(folder, size: int) -> Counter:
+    """Each workload blocks a drain. The number of nodes is fixed, since each step of a counterexample shows them all."""
+    objects = b.dump(30, size)
+    for value in objects:
+        if value["kind"] == "PodDisruptionBudget":
+            value["spec"]["maxUnavailable"] = 0
+    file = folder / "dump.json"
+    file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+    inputs = read_inputs([str(file)], Limits())
+    with Profile(builtins=False) as profile:
+        [result] = check_manifests(
+            "dump", inputs, Problem(inputs.objects), ["drain"], Limits(), out=str(folder), explorer=Explorer()
+        )
+    assert [violation.property for violation in result.details.violations] == ["drain_ends"] * size
+    return Counter({entry.code: entry.callcount for entry in profile.getstats()})
+
+
+def test_no_function_is_called_for_each_pair_of_violations(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(suggestions, "STATES_MAX", 1)
+    monkeypatch.setattr(results, "RUNS_MAX", 3)
+    count_calls_for_violations(tmp_path, 3)  # This fills the caches of the process.
+    small, large = [count_calls_for_violations(tmp_path, size) for size in (6, 18)]
+    assert [code for code, calls in large.items() if calls >= 18**2 and calls > 4 * small[code]] == []
+    assert large[collect_values.__code__] == 1
+
+
 def build_random_dump(random: Random) -> Problem:
     nodes = b.nodes(random.choice([21, 30]), random.choice([1, 2, 3]), random.choice([2, 4, 16]))
     for node in random.sample(nodes, 3):
@@ -68,10 +99,9 @@ def build_random_dump(random: Random) -> Problem:
         rule = random.choice([*rules, b.prefer([name], "podAffinity"), {"nodeSelector": {b.ZONE: "z0"}}])
         replicas = random.choice([1, 2, 3])
         owner = b.workload(name, replicas, random.choice(["Deployment", "StatefulSet"]), random.choice([0, 1]), rule)
-        objects += [owner, b.service(name), *random.choice([[], [b.budget(name, maxUnavailable=1)]])]
-        objects += [
-            b.running(owner, f"{name}-{index}", f"n{node}") for index, node in enumerate(random.sample(range(21), replicas))
-        ]
+        objects += [owner, b.service(name), *random.choice([[], [b.budget(name, maxUnavailable=random.choice([0, 1]))]])]
+        used = random.sample(range(21), random.choice([1, 2, 21]))
+        objects += [b.running(owner, f"{name}-{index}", f"n{used[index % len(used)]}") for index in range(replicas)]
     return Problem(tuple(objects))
 
 
@@ -161,13 +191,23 @@ def test_a_search_that_uses_all_kept_nodes_is_repeated_with_more() -> None:
     assert examine(scope, 1_000_000, Limits(), ALL).states == expected
 
 
-def test_a_counterexample_shows_all_nodes() -> None:
+@pytest.mark.parametrize(("event", "lost"), [("node_loss", 1), ("zone_loss", 30)])
+def test_a_counterexample_shows_all_nodes_although_its_search_omits_most(event: str, lost: int, monkeypatch) -> None:
+    searched = []
+    search = Search.search_breadth_first
+
+    def note_nodes(self, wanted):
+        searched.append(len(self.world.topology.nodes))
+        search(self, wanted)
+
+    monkeypatch.setattr(Search, "search_breadth_first", note_nodes)
     owner = b.workload("web", 2)
     pods = [b.running(owner, f"web-{index}", "n17") for index in range(2)]
-    (outcome,) = explore(Problem((*b.nodes(30, 1), owner, b.service("web"), *pods)), ["node_loss"]).outcomes
+    (outcome,) = explore(Problem((*b.nodes(60, 2), owner, b.service("web"), *pods)), [event]).outcomes
     (example,) = outcome.counterexamples
     assert example.violation.property == "available"
-    assert len(example.start.nodes) == 30
+    assert Counter(node.phase for node in example.steps[-1].placement.nodes) == {"dead": lost, "ready": 60 - lost}
+    assert max(searched) < 20
 
 
 @pytest.mark.parametrize(("event", "displaced"), [("drain", 1), ("zone_loss", 2), ("drain,zone_loss", 3), ("install", 0)])
