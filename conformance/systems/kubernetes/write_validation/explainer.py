@@ -6,7 +6,7 @@ again. Each write is used once. engine.py makes an `Explainer` for each controll
 A failed search proves a violation if the recording has all that the syncs read, the search has ended, the release is modelled,
 and the difference matters. Otherwise fields/ may still prove one field wrong. If not, and the recording lacks something,
 dependence.py estimates whether that could make the difference. A write that needs an object which no cache has, such as a binding
-to an unknown node, goes to these two without a search.
+to an unknown node, goes to these two without a search. A slice that lacks nothing but its nodes needs neither.
 
 These doubts keep an unexplained write from being a violation:
 
