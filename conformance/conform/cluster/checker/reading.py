@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
+from kubeproof.conformance.conform.cluster.checker.ending import report_unfinished_plan
 from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S, REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.run.limits import Limits
@@ -44,7 +45,13 @@ def check_run(path: str, release: Release | None, options: LogOptions, limits: L
         traces[event.actor].add(event.action, event.args or {}, (path, line))
     if release is None and (recorded := reader.header.options.get("release")) is not None:
         release = choose_release(recorded).controllers
-    return _check_all([trace for trace in traces.values() if trace.listed_at], release, options, limits)
+    plans = {plan: trace for plan, trace in traces.items() if trace.listed_at or trace.requests or trace.reported}
+    for plan, trace in plans.items():
+        if not trace.listed_at:
+            raise InvalidInput(path, None, f"expected watches that start with a list in the plan {plan!r}, found none")
+    checked = _check_all([*plans.values()], release, options, limits)
+    checked.account.gaps += [gap for plan, trace in plans.items() for gap in report_unfinished_plan(plan, trace)]
+    return checked
 
 
 def check_recording(paths: Sequence[str], release: Release | None, options: LogOptions, limits: Limits) -> CheckedTrace:

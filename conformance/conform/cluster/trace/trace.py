@@ -9,7 +9,7 @@ this format without a flag, but cannot read it from a pipe. These are the action
 - `watch`: A line of a watch recording, with whole objects. A kind that is never listed is taken as not served.
 - `request`: A line of a client's log. It may also have the `generation` of the response, and `"as": "kubelet"` if the test acts
   as a kubelet.
-- `rest`: The time `t` at which the cluster is at rest.
+- `rest`: The time `t` at which the cluster is at rest. A plan can pass only if one follows its last request and its last fault.
 - `fault`: The time `t` at which a fault starts.
 - `absent`: The `component` that does not run, such as `job-controller`.
 - `admission`: The name of the `scheduler` to check, which is then read as `default-scheduler`, and the `fields` of new pods
@@ -25,6 +25,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import datetime
+from http import HTTPStatus
 from math import inf
 from typing import Any, NamedTuple
 
@@ -217,7 +218,8 @@ class Trace:
         path = request.path.partition("?")[0]
         target = parse_target(path)
         code = request.code or 0
-        if request.method == "GET" or 400 <= code < 500 or is_dry_run(request.path) or target.resource in IGNORED_KINDS:
+        is_rejected = 400 <= code < 500 or code == HTTPStatus.NOT_IMPLEMENTED
+        if request.method == "GET" or is_rejected or is_dry_run(request.path) or target.resource in IGNORED_KINDS:
             return
         sent = Sent(
             actor=KUBELET if request.role == KUBELET else TEST,

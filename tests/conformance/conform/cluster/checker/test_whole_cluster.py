@@ -366,6 +366,42 @@ def test_a_recording_passes_only_if_the_scheduler_has_had_its_time_after_the_las
     assert (fixes == [f"  fix:  {RECORD_LONGER}"]) == (verdict == "unknown")
 
 
+def test_a_run_that_is_cut_anywhere_in_a_step_does_not_pass(tmp_path):
+    lines = record_pod()
+    request = max(index for index, (action, _) in enumerate(lines) if action == "request")
+    assert kubeproof.check(save_run(tmp_path / "run.ndjson", plan=lines)).verdict == "holds"
+    for cut in drop_binding(lines[: request + 1]), lines[:-1]:
+        outcome = kubeproof.check(save_run(tmp_path / "run.ndjson", cut=cut, whole=lines))
+        assert outcome.verdict == "unknown", outcome.text
+        assert "the plan cut has no rest after POST /api/v1/namespaces/default/pods" in outcome.text
+        assert f"run.ndjson:{request + 2}" in outcome.text
+        assert {"pods_that_fit_are_bound", "acknowledged_write_is_kept"}.isdisjoint(outcome.properties)
+
+
+@pytest.mark.parametrize(
+    ("action", "args", "verdict"),
+    [
+        ("fault", {}, "unknown"),
+        ("request", {}, "unknown"),
+        ("request", {"code": 503}, "unknown"),
+        ("request", {"code": 501}, "holds"),
+        ("request", {"code": 200, "as": "kubelet"}, "holds"),
+    ],
+    ids=str,
+)
+def test_a_run_may_end_only_with_what_needs_no_rest(action, args, verdict, tmp_path):
+    time = shift(record_pod()[-1][1]["t"], 1)
+    last = {"t": time, "t0": time, "t1": time, "method": "PATCH", "path": PODS.path("default", "p") + "/status"} | args
+    assert kubeproof.check(save_run(tmp_path / "run.ndjson", plan=[*record_pod(), (action, last)])).verdict == verdict
+
+
+def test_a_plan_without_watches_is_not_skipped(tmp_path):
+    blind = [line for line in record_pod() if line[0] != "watch"]
+    outcome = kubeproof.check(save_run(tmp_path / "run.ndjson", whole=record_pod(), blind=blind))
+    assert outcome.verdict == "invalid"
+    assert "in the plan 'blind'" in outcome.message
+
+
 def test_a_short_pause_after_a_finished_step_skips_no_rule(tmp_path):
     assert check_recorded(record_pod(), tmp_path, (90, {})).properties["pods_that_fit_are_bound"] == "holds"
 
