@@ -47,9 +47,12 @@ class Scored[T](NamedTuple):
     section: T
 
 
-def rank_sections[T](found: Iterable[Scored[T]]) -> list[Scored[T]]:
-    """Return the best sections of each page, the best of all first. Their scores then include the weight of the page."""
-    weighed = [Scored(score * _weigh_page(page), page, section) for score, page, section in found]
+def rank_sections[T](found: Iterable[Scored[T]], *, page_power: float = 1) -> list[Scored[T]]:
+    """Return the best sections of each page, the best of all first.
+
+    Their scores then include the weight of the page, raised to `page_power`.
+    """
+    weighed = [Scored(score * _weigh_page(page) ** page_power, page, section) for score, page, section in found]
     ranked = []
     counts = Counter[str]()
     for each in sorted(weighed, key=lambda each: -each.score):
@@ -60,14 +63,14 @@ def rank_sections[T](found: Iterable[Scored[T]]) -> list[Scored[T]]:
 
 
 def _weigh_page(page: str) -> float:
-    """Prefer a guide to a lookup, both to a single finding, and all to the contents and the pages for contributors."""
+    """Prefer a guide to a lookup, and both to a single finding, the contents and the pages for contributors."""
     if page in (CONTENTS, *FOR_CONTRIBUTORS):
         return 0.2
     if page.startswith("generated/") or page.endswith(CONTENTS):
-        return 0.6
+        return 0.5
     if page.startswith("findings/"):
-        return 0.4
-    return 1 if page in MAIN_GUIDES else 0.85
+        return 0.2
+    return 1 if page in MAIN_GUIDES else 0.75
 
 
 def make_place(page: str, title: str, section: Section, excerpt: str) -> Place:

@@ -33,6 +33,8 @@ LENGTH_WEIGHT = 0.6
 """BM25 calls these two k1 and b."""
 SENTENCE_WEIGHT = 0.4
 PAGE_WEIGHT = 1.5
+PAGE_POWER = 1 / 3
+"""A question says much more than a word about what is wanted, so the kind of a page counts less than in search.py."""
 RARITY_MAX = 3.5
 """A word that is rarer is more often chance than the topic."""
 SHARE_MIN = 0.35
@@ -73,11 +75,12 @@ def find_places(question: str) -> list[Place]:
     if 2 * query.unknown >= len(terms):  # What remains would be found in some section by chance.
         return []
     of_pages = query.score_pages(documents)
-    ranked = rank_sections(
+    scored = [
         Scored(query.score(document) + PAGE_WEIGHT * of_pages[document.page], document.page, document)
         for document in documents
         if query.measure_share(document) >= SHARE_MIN
-    )
+    ]
+    ranked = rank_sections(scored, page_power=PAGE_POWER)
     return [_describe(query, document) for score, _, document in ranked[:SHOWN] if score >= NEAR * ranked[0].score]
 
 

@@ -43,11 +43,19 @@ def test_a_section_is_found_by_related_words_and_by_the_links_to_it(question, li
 
 
 def test_most_questions_lead_to_their_page(monkeypatch):
-    """The bounds are below today's 46 and 55, so that a rewritten page does not fail this."""
+    """The bounds are below today's 45 and 54, so that a rewritten page does not fail this."""
     monkeypatch.setattr(questions, "_read_documents", cache(questions._read_documents))
     fits = [[place.page in expected.split() for place in questions.find_places(question)] for question, expected in QUESTIONS]
     assert sum(any(each[:1]) for each in fits) >= 40
     assert sum(map(any, fits)) >= 50
+
+
+def test_a_finding_is_found_by_its_title(monkeypatch):
+    monkeypatch.setattr(questions, "_read_documents", cache(questions._read_documents))
+    titles = {each.page: each.title for each in questions._read_documents() if each.page.startswith("findings/")}
+    sample = [*titles.items()][::4]
+    first = [page for page, title in sample for place in questions.find_places(title)[:1] if place.page == page]
+    assert len(first) >= 0.85 * len(sample) > 0
 
 
 @pytest.mark.parametrize(

@@ -94,6 +94,7 @@ def test_a_users_word_leads_to_its_guide(word, page):
         ("probes", "manifests.md#readiness"),
         ("finalizer", "operators.md#finalizers"),
         ("lease", "failover.md"),
+        ("preemption", "manifests.md"),
     ],
 )
 def test_an_everyday_word_leads_first_to_its_section(word, link):
