@@ -117,13 +117,10 @@ class Diagnosis(Struct, frozen=True, omit_defaults=True):
     """The lines of `passed` or `scope` with which a pass starts, even above warnings, since less was checked than was asked."""
     partial: tuple[str, ...] = ()
     """Among several inputs, the name and the counts of each for which some properties were not checked."""
-    has_extent_in_passed: bool = False
-    """Whether `passed` already says how much was checked, so that the top of a pass does not repeat the `counts`."""
 
     def list_extent(self) -> list[str]:
         """Return how much was checked, which a pass says at its top."""
-        counts = "" if self.has_extent_in_passed else ", ".join(self.counts)
-        return [*filter(None, (counts, *self.partial))]
+        return [*filter(None, (", ".join(self.counts), *self.partial))]
 
 
 def make_table(rows: Iterable[Iterable[str]], title: str = "", *, heads: int = 1, right: Iterable[int] = ()) -> Table:
@@ -146,7 +143,6 @@ def merge(diagnoses: Sequence[Diagnosis]) -> Diagnosis:
         heading=headings.pop() if len(headings) == 1 else Heading.HOLDS,
         opening=_keep_once(each.opening for each in diagnoses),
         partial=_keep_once(each.partial for each in diagnoses),
-        has_extent_in_passed=any(each.has_extent_in_passed for each in diagnoses),
     )
 
 

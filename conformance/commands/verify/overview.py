@@ -84,7 +84,6 @@ class Overview:
                 Note("checks", tuple(map(_state_check, presenters))),
             ),
             counts=(self._count_checks(presenters),),
-            has_extent_in_passed=True,
         )
         return merge([_diagnose_failures(failed), overview])
 

@@ -192,8 +192,8 @@ class Totals:
         if count := sum(map(is_restatement, self.all.proofs)):
             yield f"for {_count_properties(count)}, the proof only repeats the condition of one step"
         if count := sum(map(_is_conditional, self.all.proofs)):
-            yield f"real clusters can break the assumptions of {format_count(count, 'proof')}"
-            yield "`kubeproof help during-a-failover.md` says what is proven without fencing"
+            proofs = format_count(count, "proof")
+            yield f"real clusters can break the assumptions of {proofs}: `kubeproof help during-a-failover.md`"
 
     def list_notes(self) -> Iterator[Note]:
         """Yield what each part is about, and each unchecked property with its reason."""

@@ -458,7 +458,7 @@ def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeyp
     print_groups([("all", results)], Report(as_json=False), skipped=[describe_skipped(is_quick=True)])
     text = capsys.readouterr().out
     assert text.startswith("HOLDS  Z3 has proven 6 properties ")
-    for fact in ("for 2 properties: mvcc.safe, job.safe", "could break 1 safety property", "of 1 proof", "not run: "):
+    for fact in ("for 2 properties: mvcc.safe, job.safe", "could break 1 safety property", "of 1 proof", "extent: ", "not run: "):
         assert fact in text
     for private in ("control ", "controls", "restate", "refinement"):
         assert private not in text.replace("whole control plane", "")
