@@ -144,7 +144,7 @@ def applies_change(event: str) -> bool:
 def _explain_misplaced_install(names: Sequence[str]) -> str:
     """Name what can try the other events of a stage while a workload is created, or else the nearest event.
 
-    A sweep comes first, since it can create any workload. Raises InvalidInput if one of the events is unknown.
+    A sweep comes first, since it can create any workload. Raises InvalidInput if the nearest event would be unknown.
     """
     message = "expected install alone or first, as in install,drain"
     others = [name for name in names if name != "install"]
