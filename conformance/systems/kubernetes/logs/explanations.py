@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
 from itertools import chain, islice, pairwise, zip_longest
@@ -63,8 +63,6 @@ LISTED = 200
 PRINTED = 3
 """The message has at most so many invalid objects, and writes of an unmodelled release."""
 _split_body = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
-_decode_part = lru_cache(maxsize=256)(msgspec.json.Decoder().decode)
-"""A request, its response and the next versions mostly have the same spec or status, which they then share."""
 
 
 def add_explanations(
@@ -274,6 +272,8 @@ def _has_rounded_times(context: Context) -> bool:
 
 def _decode_calls(exchanges: Iterable[Exchange]) -> Iterator[Call]:
     """Yield the call of each exchange once, although logs may repeat lines."""
+    # A request, its response and the next versions mostly have the same spec or status, which they then share.
+    decode_part = lru_cache(maxsize=256)(msgspec.json.Decoder().decode)
     simultaneous: set[object] = set()
     time = 0.0
     for exchange in exchanges:
@@ -283,16 +283,16 @@ def _decode_calls(exchanges: Iterable[Exchange]) -> Iterator[Call]:
         identity = exchange.request.began, exchange.namespace, exchange.name, exchange.sent, exchange.content
         if identity not in simultaneous:
             simultaneous.add(identity)
-            yield _decode_call(exchange)
+            yield _decode_call(exchange, decode_part)
 
 
-def _decode_call(exchange: Exchange) -> Call:
+def _decode_call(exchange: Exchange, decode_part: Callable[[bytes], Any]) -> Call:
     request = exchange.request
-    response = _decode_body(exchange.content)
+    response = _decode_body(exchange.content, decode_part)
     if not isinstance(response, dict) or not isinstance(response.get("metadata"), dict) or response.get("kind") == "Table":
         response = None
     name = exchange.name or (str(response["metadata"].get("name", "")) if response else "")
-    body = _decode_body(exchange.sent)
+    body = _decode_body(exchange.sent, decode_part)
     if not name and request.verb == "create":
         name = str(at(body, "metadata", "name") or "")
     is_trimmed = bool(list_trimmed_parts(response))
@@ -324,12 +324,12 @@ def _decode_call(exchange: Exchange) -> Call:
     )
 
 
-def _decode_body(content: bytes) -> Any:
+def _decode_body(content: bytes, decode_part: Callable[[bytes], Any]) -> Any:
     """Decode a body without managedFields, which the caches of controllers drop, too."""
     try:
-        if not content.startswith(b"{"):
-            return _decode_part(content or b"null")
-        body = {name: _decode_part(bytes(part)) for name, part in _split_body(content).items()}
+        if not content.lstrip().startswith(b"{"):
+            return decode_part(content or b"null")
+        body = {name: decode_part(bytes(part)) for name, part in _split_body(content).items()}
     except DECODING_ERRORS:
         return None
     if isinstance(body.get("metadata"), dict):
@@ -346,7 +346,7 @@ def _read_release(agent: str) -> Release | None:
 
 @lru_cache(maxsize=256)
 def _read_user(user: bytes) -> str:
-    return str((_decode_body(user) or {}).get("username", ""))
+    return str((_decode_body(user, msgspec.json.decode) or {}).get("username", ""))
 
 
 def _count_writes(account: WriteAccount) -> dict[str, WriteCounts]:

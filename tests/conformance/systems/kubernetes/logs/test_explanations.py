@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 from functools import cache
 from importlib.resources import files
 
+import msgspec
 import pytest
 
 from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
@@ -392,3 +393,32 @@ def test_an_absent_api_group_is_read_from_the_path(check):
     for event in events:
         event["objectRef"].pop("apiGroup", None)
     assert check(events).details.writes == check(record()).details.writes
+
+
+def test_bodies_share_their_parts_only_within_one_reading(monkeypatch):
+    readings = []
+
+    def note_calls(calls, settings, **options):
+        readings.append([*calls])
+        return engine.explain_writes(readings[-1], settings, **options)
+
+    monkeypatch.setattr(explanations, "explain_writes", note_calls)
+    for _ in range(2):
+        check_log(record(), is_eks=False, snapshot=None)
+    first, second = [[id(call.response["spec"]) for call in calls if "spec" in (call.response or ())] for calls in readings]
+    assert len({*first}) < len(first) / 2
+    assert {*first}.isdisjoint(second)
+
+
+@pytest.mark.parametrize(
+    ("content", "body"),
+    [
+        (b' {"metadata": {"name": "a", "managedFields": []}}', {"metadata": {"name": "a"}}),
+        (b'{"spec": 1, "spec": 2}', {"spec": 2}),
+        (b'{"spec": "\xff"}', None),
+        (b'[{"op": "test"}]', [{"op": "test"}]),
+        (b"", None),
+    ],
+)
+def test_a_body_is_decoded_in_parts_as_it_would_be_as_a_whole(content, body):
+    assert explanations._decode_body(content, msgspec.json.decode) == body
