@@ -289,8 +289,8 @@ def retrace(path: str, run: RunReader[Event], limits: Limits, stand_in: Release 
         raise ReplayMismatch(last, "property", f"a violation of {options.property} after the last step", "none")
     for numbered, actual in zip_longest(recorded, _generate_events(found)):
         line, expected = numbered or (last + 1, None)
-        if _strip_sentence(expected) != _strip_sentence(actual):
-            raise ReplayMismatch.of(line, _strip_sentence(expected), _strip_sentence(actual))
+        if _select_compared(expected) != _select_compared(actual):
+            raise ReplayMismatch.of(line, _select_compared(expected), _select_compared(actual))
     places = tuple(Place(*structs.astuple(place)) for place in options.places)
     return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
 
@@ -358,10 +358,13 @@ def _encode_changes(before: Placement, after: Placement) -> Json:
     return {"nodes": nodes, "pods": pods}
 
 
-def _strip_sentence(event: Event | None) -> Event | None:
+def _select_compared(event: Event | None) -> Event | None:
+    """Return an event without its sentence and its key. The key has already chosen the step, and may be of the shorter form."""
     if event is None:
         return None
-    return msgspec.structs.replace(event, args={name: value for name, value in (event.args or {}).items() if name != SENTENCE})
+    return structs.replace(
+        event, args={name: value for name, value in (event.args or {}).items() if name not in (SENTENCE, "key")}
+    )
 
 
 def _convert[T](path: str, line: int, value: object, type_: type[T], field: str) -> T:

@@ -229,7 +229,7 @@ class _Replay:
             while self.can_start_next_stage():
                 self.start_next_stage()
             moves = self.generate_moves(key.split(" ")[0])
-            move = next((move for move in moves if self.narration.compute_key(move, nodes) == key), None)
+            move = next((move for move in moves if self.narration.has_key(move, key, nodes)), None)
             if move is None:
                 raise Diverged(index, key)
             self.take(move)

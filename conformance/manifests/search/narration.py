@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Iterator
-from typing import NamedTuple
+from typing import NamedTuple, TypeGuard
 from zlib import crc32
 
 from kubeproof.conformance.manifests.model.cluster.capacity import ZONE
@@ -51,6 +51,8 @@ POD_PHASES: tuple[PodPhase, ...] = (
     "pending", "nominated", "starting", "unready", "ready", "ready", "terminating", "terminating", "completed",
 )  # fmt: skip
 NODE_PHASES: tuple[NodePhase, ...] = ("ready", "draining", "draining", "cordoned", "dead", "unreachable")
+REVISIONS = " of revision "
+"""The key of a step that creates pods ends with this and their revisions. Older Runs lack that part."""
 EXPLAINED_MAX = 10
 
 
@@ -87,7 +89,15 @@ class Narration:
         if nodes is not None:
             writes = [write for write in writes if write.target.kind != "Node" or write.target.name in nodes]
         digest = crc32(repr([writes, len(move.state.agenda)]).encode())
-        return f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
+        key = f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
+        # The old and the new ReplicaSet would give their next pod the same name, so their writes can be equal.
+        revisions = sorted({self._world.templates.get(change.after).revision for change in move.changes if _is_creation(change)})
+        return f"{key}{REVISIONS}{','.join(map(str, revisions))}" if revisions else key
+
+    def has_key(self, move: Move, key: str, nodes: Container[str] | None) -> bool:
+        """Whether a recorded key fits a move."""
+        own = self.compute_key(move, nodes)
+        return key in (own, own.partition(REVISIONS)[0])
 
     def take(self, stage: str, move: Move) -> Step:
         """Advance by a move, and return its step."""
@@ -270,5 +280,5 @@ class Narration:
         return writes
 
 
-def _is_creation(change: PodChange | Write) -> bool:
+def _is_creation(change: PodChange | Write) -> TypeGuard[PodChange]:
     return isinstance(change, PodChange) and change.before == NO_POD

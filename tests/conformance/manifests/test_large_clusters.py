@@ -20,18 +20,21 @@ from kubeproof.conformance.manifests.model.events import parse_event
 from kubeproof.conformance.manifests.model.state import NOWHERE, PENDING, BudgetStatus, change_phase
 from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
 from kubeproof.conformance.manifests.model.steps.starting import build_initial_state
-from kubeproof.conformance.manifests.model.world.topology import Topology
+from kubeproof.conformance.manifests.model.world.topology import NeedsSpares, Topology
 from kubeproof.conformance.manifests.model.world.traits import ALL
 from kubeproof.conformance.manifests.model.world.world import Cluster, Scope, World
+from kubeproof.conformance.manifests.outcomes import get_target
 from kubeproof.conformance.manifests.planning.effort import Effort
 from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.manifests.reading.reading import read_inputs
+from kubeproof.conformance.manifests.search import counterexamples
 from kubeproof.conformance.manifests.search.deciding import decide_invariants
 from kubeproof.conformance.manifests.search.examination import examine
 from kubeproof.conformance.manifests.search.search import Search
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.confidential import collect_values
 from kubeproof.impl.apiserver.selectors import Requirement, Selector
@@ -189,6 +192,32 @@ def test_a_search_that_uses_all_kept_nodes_is_repeated_with_more() -> None:
     expected = examine(scope, 1_000_000, Limits(), WHOLE).states
     scope.first_spares = 1
     assert examine(scope, 1_000_000, Limits(), ALL).states == expected
+
+
+def test_no_path_is_recorded_on_which_the_kept_nodes_are_used_up(monkeypatch) -> None:
+    """The kubelet's step is independent, so the search itself needs no empty node after the binding."""
+    cluster = Cluster(Problem((*b.nodes(30, 1), b.workload("web", 1))))
+    search = Search(World(Scope(cluster, cluster.inventory.workloads, "install"), Effort(Limits()), spares=1))
+    bound = Finding("pods_ready", "a pod is bound")
+    monkeypatch.setattr(search, "find_violations", lambda _stage, state, **_: [bound] if len({*state.nodes}) > 1 else [])
+    with pytest.raises(NeedsSpares):
+        search.search_breadth_first([get_target(bound)])
+
+
+def test_the_keys_of_steps_tell_apart_the_creations_of_two_replica_sets() -> None:
+    owner = b.workload("web", 3)
+    cluster = Cluster(Problem((*b.nodes(3, 1), owner, *[b.running(owner, f"web-{index}", f"n{index}") for index in range(3)])))
+    scope = Scope(cluster, cluster.inventory.workloads, "rollout+drain")
+    has_alike = False
+    for random in map(Random, range(15)):
+        run, again = [counterexamples._start_replay(scope, Limits()) for _ in range(2)]
+        run.start_next_stage()
+        while moves := [*run.generate_moves()]:
+            has_alike |= len({*map(run.narration.list_writes, moves)}) < len({move.state for move in moves})
+            run.take(random.choice(moves))
+        again.follow_keys([step.key for step in run.steps])
+        assert again.steps == run.steps
+    assert has_alike
 
 
 @pytest.mark.parametrize(("event", "lost"), [("node_loss", 1), ("zone_loss", 30)])

@@ -47,6 +47,12 @@ def test_it_replays_whatever_its_wording(recorded: str, tmp_path: Path) -> None:
     assert "other words" not in json.dumps([replayed, checked])
 
 
+def test_it_replays_with_keys_that_lack_the_revisions_of_new_pods(recorded: str, tmp_path: Path) -> None:
+    assert " of revision 0" in recorded
+    [replayed] = results("replay", edited(recorded.replace(" of revision 0", ""), tmp_path, lambda _: None))
+    assert replayed["verdict"] == "holds"
+
+
 @pytest.mark.essential
 def test_a_replay_tells_the_start_apart_from_the_steps(recorded: str, tmp_path: Path) -> None:
     [replayed] = results("replay", edited(recorded, tmp_path, lambda _: None))
