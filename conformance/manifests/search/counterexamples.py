@@ -8,7 +8,7 @@ violation without a search, and `imitate` for the steps that an equal workload h
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kubeproof.conformance.manifests.model.cluster.workloads import Workload
@@ -179,6 +179,14 @@ def _rebuild_scope(cluster: Cluster, workloads: Sequence[Workload], event: str, 
     return Scope(cluster, workloads, event, has_stale_budgets=STALE_BUDGETS in fields, has_late_jobs=LATE_JOBS in fields)
 
 
+def _find_symmetry(world: World) -> Callable[[State], State]:
+    """Return a function that is equal for symmetric states, even if their world tells all nodes apart, as that of a Run does."""
+    most_pods = world.traits.peak + world.terminating_max
+    symmetric = World(world.scope, world.effort, depth=most_pods + 1).topology
+    order = [world.topology.number[name] for name in symmetric.names]
+    return lambda state: symmetric.canonicalize(state._replace(nodes=tuple([state.nodes[node] for node in order])))
+
+
 class _Replay:
     """Takes moves from the initial state on, and records them as steps with fixed names."""
 
@@ -329,14 +337,15 @@ class _Replay:
 
     def _can_converge(self) -> bool:
         """Whether a breadth-first search from here reaches a state without moves."""
+        canonical = _find_symmetry(self._search.world)
         states = [self.narration.state]
-        visited = {*states}
+        visited = {canonical(self.narration.state)}
         for state in states:
             moves = self._search.moves[self.stage].list_necessary(state)
             if not moves:
                 return True
-            new = dict.fromkeys([self._search.world.topology.canonicalize(move.state) for move in moves])
-            states += [successor for successor in new if successor not in visited]
+            new = {canonical(move.state): move.state for move in moves}
+            states += [successor for key, successor in new.items() if key not in visited]
             visited.update(new)
         return False
 

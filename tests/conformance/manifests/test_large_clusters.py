@@ -18,6 +18,7 @@ from kubeproof.conformance.manifests.model.cluster.inventory import Inventory
 from kubeproof.conformance.manifests.model.cluster.label_index import LabelIndex
 from kubeproof.conformance.manifests.model.events import parse_event
 from kubeproof.conformance.manifests.model.state import NOWHERE, PENDING, BudgetStatus, change_phase
+from kubeproof.conformance.manifests.model.steps.moves import Moves
 from kubeproof.conformance.manifests.model.steps.placing import compute_outlook
 from kubeproof.conformance.manifests.model.steps.starting import build_initial_state
 from kubeproof.conformance.manifests.model.world.topology import NeedsSpares, Topology
@@ -202,6 +203,35 @@ def test_no_path_is_recorded_on_which_the_kept_nodes_are_used_up(monkeypatch) ->
     monkeypatch.setattr(search, "find_violations", lambda _stage, state, **_: [bound] if len({*state.nodes}) > 1 else [])
     with pytest.raises(NeedsSpares):
         search.search_breadth_first([get_target(bound)])
+
+
+def build_expiring(nodes: int, tainted: int) -> Problem:
+    taint = {"key": "spot", "effect": "NoExecute"}
+    owner = b.workload("web", 2, pod={"tolerations": [taint | {"operator": "Exists", "tolerationSeconds": 60}]})
+    objects = b.nodes(nodes, 1)
+    for node in objects[:tainted]:
+        node["spec"] = {"taints": [taint]}
+    return Problem((*objects, owner), scores="any")
+
+
+def test_the_replay_of_a_livelock_visits_as_many_states_on_any_number_of_equal_nodes(monkeypatch) -> None:
+    [example] = examine_first(build_expiring(6, 6), "install", ALL).counterexamples
+    visited = Counter()
+    list_necessary = Moves.list_necessary
+
+    def count(moves, state):
+        visited[len(state.nodes)] += 1
+        return list_necessary(moves, state)
+
+    def replay(problem):
+        keys = [step.key for step in example.steps]
+        return counterexamples.walk(problem, "install", example.group, keys, "comes_to_rest", None)
+
+    monkeypatch.setattr(Moves, "list_necessary", count)
+    assert replay(build_expiring(6, 6))
+    assert replay(build_expiring(12, 12))
+    assert visited[6] == visited[12] > 0
+    assert replay(build_expiring(12, 11)) is None
 
 
 def test_the_keys_of_steps_tell_apart_the_creations_of_two_replica_sets() -> None:
