@@ -90,7 +90,7 @@ def walk(
     limits: Limits | None = None,
     detail: Sequence[str] | None = (),
 ) -> Counterexample | None:
-    """Replay recorded steps, without a search and without symmetry. Return None if the named property does not fail then.
+    """Replay recorded steps, without a search and with fixed names. Return None if the named property does not fail then.
 
     `detail` is that of the counterexample. It is None for a Run from the time when all properties shared one search.
     Raises Diverged, InvalidInput and LimitReached.
@@ -181,6 +181,8 @@ def _rebuild_scope(cluster: Cluster, workloads: Sequence[Workload], event: str, 
 
 def _find_symmetry(world: World) -> Callable[[State], State]:
     """Return a function that is equal for symmetric states, even if their world tells all nodes apart, as that of a Run does."""
+    if world.reductions.symmetry:  # The bound below would tell apart capacities that its search has shown not to matter.
+        return world.topology.canonicalize
     most_pods = world.traits.peak + world.terminating_max
     symmetric = World(world.scope, world.effort, depth=most_pods + 1).topology
     order = [world.topology.number[name] for name in symmetric.names]

@@ -207,7 +207,7 @@ def test_no_path_is_recorded_on_which_the_kept_nodes_are_used_up(monkeypatch) ->
 
 def build_expiring(nodes: int, tainted: int) -> Problem:
     taint = {"key": "spot", "effect": "NoExecute"}
-    owner = b.workload("web", 2, pod={"tolerations": [taint | {"operator": "Exists", "tolerationSeconds": 60}]})
+    owner = b.workload("web", 2, cpu=1, pod={"tolerations": [taint | {"operator": "Exists", "tolerationSeconds": 60}]})
     objects = b.nodes(nodes, 1)
     for node in objects[:tainted]:
         node["spec"] = {"taints": [taint]}
@@ -232,6 +232,25 @@ def test_the_replay_of_a_livelock_visits_as_many_states_on_any_number_of_equal_n
     assert replay(build_expiring(12, 12))
     assert visited[6] == visited[12] > 0
     assert replay(build_expiring(12, 11)) is None
+
+
+def test_capacity_that_no_pod_needs_adds_no_work_to_the_counterexample_of_a_livelock(monkeypatch) -> None:
+    visited = []
+    list_necessary = Moves.list_necessary
+
+    def count(moves, state):
+        visited[-1] += 1
+        return list_necessary(moves, state)
+
+    monkeypatch.setattr(Moves, "list_necessary", count)
+    for cpus in ((3, 3, 3), (3, 4, 5)):
+        problem = build_expiring(3, 3)
+        for node, cpu in zip(problem.objects[:3], cpus, strict=True):
+            node["status"]["allocatable"]["cpu"] = str(cpu)
+        visited.append(0)
+        [example] = examine_first(problem, "install", ALL).counterexamples
+        assert example.violation.property == "comes_to_rest"
+    assert visited[0] == visited[1]
 
 
 def test_the_keys_of_steps_tell_apart_the_creations_of_two_replica_sets() -> None:
