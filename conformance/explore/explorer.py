@@ -10,11 +10,9 @@ which a *numbered* search records. `kubeproof explore` starts the search in scen
 
 from __future__ import annotations
 
-import gc
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from itertools import islice
 from typing import Any
@@ -34,6 +32,7 @@ from kubeproof.conformance.explore.seen import VisitedStates
 from kubeproof.conformance.explore.system import DEADLOCK, Model, Transition
 from kubeproof.conformance.explore.worker import FOUND_MAX, Report, Task, Worker
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.process.collector import spare_existing
 
 TASKS_MIN = 4
 TASKS_MAX = 32
@@ -170,7 +169,7 @@ class Exploration:
         """
         if not self.statistics.distinct:
             self._add_initial_state()
-        with ThreadPoolExecutor(len(self._workers)) as executor, self._learner, _freeze_gc():
+        with ThreadPoolExecutor(len(self._workers)) as executor, self._learner, spare_existing():
             self._advance_level()
             while self._expand_level(executor):
                 self._advance_level()
@@ -287,19 +286,6 @@ class Exploration:
             reports.append(worker.expand(task, self._learner.known, self._seen, self._frontier, self.statistics.depth))
             found += reports[-1].found
         return reports
-
-
-@contextmanager
-def _freeze_gc() -> Iterator[None]:
-    """Keep the garbage collector from visiting existing objects, such as all those of imported libraries, again and again."""
-    if gc.get_freeze_count():
-        yield
-        return
-    gc.freeze()
-    try:
-        yield
-    finally:
-        gc.unfreeze()
 
 
 __all__ = ["DEADLOCK", "Broken", "Exploration", "LimitReached", "Statistics"]

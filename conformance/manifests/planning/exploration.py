@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256
@@ -36,6 +37,7 @@ from kubeproof.conformance.manifests.review.traffic import add_forbidden, note_h
 from kubeproof.conformance.manifests.review.wiring import add_wiring
 from kubeproof.conformance.manifests.search.examination import FIRST_EFFORT, Examination
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import collect_early
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
@@ -109,7 +111,8 @@ def explore(
         return run([_Campaign(start, limits, reductions, examined, memory)], budget)[0]
 
     first = [_Campaign(start, limits, reductions, examined, memory) for start in find_starts(problem, events, only)]
-    explorations = run(first, THOROUGH)
+    with collect_early() if any(each.inventory.is_dump for each in first) else nullcontext():
+        explorations = run(first, THOROUGH)
     known = [outcome for part in explorations for outcome in part.outcomes]
     open_sizes: defaultdict[Ref, set[int]] = defaultdict(set)
     scaled = [each for each in first if problem.scales_up and not each.start.is_at_minimum]

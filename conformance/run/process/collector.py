@@ -1,7 +1,7 @@
-"""Pauses or throttles Python's cyclic garbage collector while an engine runs.
+"""Adapts Python's cyclic garbage collector to the engine that runs.
 
-Searches and simulations allocate millions of small, long-lived objects with hardly any reference cycles. The collector would
-traverse them again and again, and free almost nothing. Reference counting still frees everything else.
+Most searches and simulations allocate millions of small, long-lived objects with hardly any reference cycles. The collector
+would traverse them again and again, and free almost nothing. Reference counting still frees everything else.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from contextlib import contextmanager
 THROTTLED = 50_000, 20, 20
 STARTING = 500_000, 20, 20
 """The modules of a command, with the work on a small input, make fewer objects than this."""
+EARLY = 5_000, 20, 20
+"""So many objects still fit into the processor's cache, where freeing and reusing them is faster."""
 MANY = 500_000
 """A collection of so many objects takes a noticeable time."""
 
@@ -58,6 +60,31 @@ def throttle_collector() -> Iterator[None]:
         yield
     finally:
         gc.set_threshold(*thresholds)
+
+
+@contextmanager
+def spare_existing() -> Iterator[None]:
+    """Keep the collector from visiting existing objects, such as all those of imported libraries, again and again."""
+    if gc.get_freeze_count():
+        yield
+        return
+    gc.freeze()
+    try:
+        yield
+    finally:
+        gc.unfreeze()
+
+
+@contextmanager
+def collect_early() -> Iterator[None]:
+    """Collect only new objects, but often. For many short pieces of work that leave cycles behind, beside data that stays."""
+    thresholds = gc.get_threshold()
+    with spare_existing():
+        gc.set_threshold(*EARLY)
+        try:
+            yield
+        finally:
+            gc.set_threshold(*thresholds)
 
 
 @contextmanager

@@ -52,3 +52,15 @@ def test_small_work_and_work_within_a_pause_are_not_exempt():
         large = weakref.ref(Cycle(10_000))
     gc.collect()
     assert (small(), large()) == (None, None)
+
+
+def test_an_early_collection_frees_new_cycles_and_leaves_older_ones_for_later():
+    thresholds = gc.get_threshold()
+    older = Cycle(1)
+    references = [weakref.ref(older)]
+    with collector.collect_early():
+        del older
+        references.append(weakref.ref(Cycle(1)))
+        Cycle(3 * collector.EARLY[0])
+        assert [reference() is None for reference in references] == [False, True]
+    assert (gc.get_threshold(), gc.get_freeze_count()) == (thresholds, 0)
