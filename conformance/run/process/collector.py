@@ -77,14 +77,17 @@ def spare_existing() -> Iterator[None]:
 
 @contextmanager
 def collect_early() -> Iterator[None]:
-    """Collect only new objects, but often. For many short pieces of work that leave cycles behind, beside data that stays."""
+    """Collect new objects often. For many short pieces of work that leave cycles behind.
+
+    Existing objects are not spared: in a process that repeats such work, the cycles of earlier rounds would never be freed.
+    """
     thresholds = gc.get_threshold()
-    with spare_existing():
-        gc.set_threshold(*EARLY)
-        try:
-            yield
-        finally:
-            gc.set_threshold(*thresholds)
+    gc.set_threshold(*EARLY)
+    try:
+        yield
+    finally:
+        # The first collection ends the start of the process, and `postpone_collector` does not get a second chance.
+        gc.set_threshold(*(THROTTLED if thresholds[0] == STARTING[0] else thresholds))
 
 
 @contextmanager

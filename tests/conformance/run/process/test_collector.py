@@ -54,13 +54,22 @@ def test_small_work_and_work_within_a_pause_are_not_exempt():
     assert (small(), large()) == (None, None)
 
 
-def test_an_early_collection_frees_new_cycles_and_leaves_older_ones_for_later():
-    thresholds = gc.get_threshold()
-    older = Cycle(1)
-    references = [weakref.ref(older)]
+def test_an_early_collection_frees_the_cycles_of_this_work_and_of_earlier_work():
     with collector.collect_early():
-        del older
-        references.append(weakref.ref(Cycle(1)))
+        earlier = weakref.ref(Cycle(1))
+    with collector.collect_early():
+        new = weakref.ref(Cycle(1))
         Cycle(3 * collector.EARLY[0])
-        assert [reference() is None for reference in references] == [False, True]
-    assert (gc.get_threshold(), gc.get_freeze_count()) == (thresholds, 0)
+        assert (earlier(), new()) == (None, None)
+
+
+@pytest.mark.parametrize(("before", "after"), [((700, 10, 10), (700, 10, 10)), (collector.STARTING, collector.THROTTLED)])
+def test_an_early_collection_restores_the_thresholds_but_ends_the_start(before, after):
+    thresholds = gc.get_threshold()
+    gc.set_threshold(*before)
+    try:
+        with collector.collect_early():
+            assert gc.get_threshold()[0] == collector.EARLY[0]
+        assert gc.get_threshold()[:2] == after[:2]
+    finally:
+        gc.set_threshold(*thresholds)
