@@ -79,15 +79,18 @@ def spare_existing() -> Iterator[None]:
 def collect_early() -> Iterator[None]:
     """Collect new objects often. For many short pieces of work that leave cycles behind.
 
-    Existing objects are not spared: in a process that repeats such work, the cycles of earlier rounds would never be freed.
+    This ends the start of a command, whose modules and input stay, and so become exempt. Later objects do not: in a process
+    that repeats such work, the cycles of earlier rounds would never be freed.
     """
     thresholds = gc.get_threshold()
+    if thresholds[0] == STARTING[0]:
+        thresholds = THROTTLED
+        _exempt()
     gc.set_threshold(*EARLY)
     try:
         yield
     finally:
-        # The first collection ends the start of the process, and `postpone_collector` does not get a second chance.
-        gc.set_threshold(*(THROTTLED if thresholds[0] == STARTING[0] else thresholds))
+        gc.set_threshold(*thresholds)
 
 
 @contextmanager
