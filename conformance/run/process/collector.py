@@ -79,8 +79,8 @@ def spare_existing() -> Iterator[None]:
 def collect_early() -> Iterator[None]:
     """Collect new objects often. For many short pieces of work that leave cycles behind.
 
-    This ends the start of a command, whose modules and input stay, and so become exempt. Later objects do not: in a process
-    that repeats such work, the cycles of earlier rounds would never be freed.
+    If a command is still starting, all that exists becomes exempt, since its modules and input stay. That happens only once: in
+    a process that repeats such work, the cycles of earlier rounds would otherwise never be freed.
     """
     thresholds = gc.get_threshold()
     if thresholds[0] == STARTING[0]:
