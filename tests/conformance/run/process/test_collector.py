@@ -71,6 +71,7 @@ def test_an_early_collection_restores_the_thresholds_but_ends_the_start(before, 
         with collector.collect_early():
             assert gc.get_threshold()[0] == collector.EARLY[0]
         assert gc.get_threshold()[:2] == after[:2]
+        assert bool(gc.get_freeze_count()) == (before == collector.STARTING)
         with collector.collect_early():
             assert len(collector._exempted_counts) == (before == collector.STARTING)
     finally:
