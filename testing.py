@@ -5,8 +5,6 @@ differential test for authors of etcd replacements: it sends random requests to 
 shrinks the first difference to a short sequence. `spec_machine` does the same for any implementation and its specification.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any
 

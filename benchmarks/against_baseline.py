@@ -12,8 +12,6 @@ A figure is the median of the rounds after the first, which compiles. No round r
 KUBEPROOF_NO_CACHE=0.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

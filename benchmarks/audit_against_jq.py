@@ -4,8 +4,6 @@ Both run as commands, so the time includes the start of Python and the report. W
 log_growth.py, in which nine of ten events are writes of controllers.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

@@ -3,8 +3,6 @@
 Each time is also given as a multiple of that of the README's first example. Arguments select the cases whose names contain them.
 """
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -7,8 +7,6 @@ example runs of `prove end_to_end` are checked that contain the action, up to th
 If none fails, the theorem is proven of the mutant. `HARMLESS` must then say why that is right.
 """
 
-from __future__ import annotations
-
 import random
 import runpy
 import sys

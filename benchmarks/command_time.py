@@ -4,8 +4,6 @@ The shell's `time` omits a process that outlives its parent. The tests' fork ser
 This needs Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import ctypes
 import subprocess

@@ -4,8 +4,6 @@ Without a kubeconfig, it starts etcd and Kubernetes from the PATH, with their de
 The exit code is 1 if a result does not hold.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

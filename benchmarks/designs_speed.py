@@ -9,8 +9,6 @@ Each exploration runs in a new process. Its first figure omits the imports and Z
 asks Z3 for counterexamples that the search should have reached, so the figure of the whole process follows in parentheses.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -1,7 +1,5 @@
 """Lets Python import modules as if their files were edited."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader

@@ -4,8 +4,6 @@ Each argument is a test binary in the folder of its package, where `go test -c` 
 themselves.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import resource

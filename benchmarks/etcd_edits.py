@@ -5,8 +5,6 @@ number, a flag or a text changes, or a field or an item of a list is dropped, re
 without `--spec` rejects it. Beginnings that do not hold for both are skipped.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Long reports as etcd's robustness tests write them, made up: of a correct store, or of one that makes one mistake."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path

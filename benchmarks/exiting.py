@@ -4,8 +4,6 @@ Bad input gets one line and the exit code of `invalid`, and no traceback. SIGINT
 that stop the program's servers.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from collections.abc import Callable

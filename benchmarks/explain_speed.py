@@ -4,8 +4,6 @@ The generated audit logs are those of the reference, with all workloads in one n
 instead.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import tempfile

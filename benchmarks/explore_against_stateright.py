@@ -9,8 +9,6 @@ Times are processor seconds, and the best of three rounds. Stateright's is that 
 exploration alone. Neither includes compilation: ours is printed separately, together with the start of Python.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import resource

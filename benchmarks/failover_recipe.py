@@ -1,7 +1,5 @@
 """Reads the manual's recipe for a store's failover, and runs it on ports of its own, so that several can run at once."""
 
-from __future__ import annotations
-
 import os
 import signal
 import socket

@@ -15,8 +15,6 @@ raft always repeat exactly. Its seed 1661 finds the bug of findings/tikv-raft-so
   workaround for a bug of the library.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

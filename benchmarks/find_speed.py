@@ -6,8 +6,6 @@ Each goal gets a new server, so that no search profits from the memos of another
 The exit code is 1 if a goal stays undecided, or takes more than three times as long as the search.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

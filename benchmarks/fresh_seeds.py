@@ -6,8 +6,6 @@ The seeds take each kind of fault alone in turn, and then all at once. Each roun
 workload. The exit code is 1 if a run is violated or unknown.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter

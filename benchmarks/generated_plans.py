@@ -9,8 +9,6 @@ to match the failures to the bugs of kubernetes/kubernetes: #132040, #120731, #1
 #113787, #122056 and #132560. A new score is not blind, because some rules were written with these bugs known.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import shutil

@@ -12,8 +12,6 @@ The work differs slightly: kubeproof omits a compare-and-swap that Jepsen report
 its comparison was false.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

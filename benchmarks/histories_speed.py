@@ -6,8 +6,6 @@ Arguments are folders with histories in Jepsen's formats, and reports of etcd. `
 near the beginning, in the middle and near the end. histories_against_porcupine.py compares the speed with porcupine's.
 """
 
-from __future__ import annotations
-
 import argparse
 import resource
 import sys

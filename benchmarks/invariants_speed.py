@@ -4,8 +4,6 @@ A floor of capacity is timed for 12 and 100 replicas. Then follow the ten invari
 rule that relates three StatefulSets.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -15,8 +15,6 @@ the server gets `--image foo:non-existent=unpullable` or `--image webserver:404=
 "sometimes fail and are locally restarted" passes, but no task fails in it.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

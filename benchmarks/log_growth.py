@@ -4,8 +4,6 @@ The log repeats rollouts of the reference, each time in another namespace, and l
 longer one does not fit into one segment of the engine. The exit code is 1 if ten times the events take over eleven times as long.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

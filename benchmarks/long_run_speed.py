@@ -5,8 +5,6 @@ is converted, and the members are compared in pairs. Both times include the adap
 hashicorp-raft, which is no child of this one. The exit code is 1 if a long run takes more than half of the time for equal steps.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -8,8 +8,6 @@ and 2,000 nodes, and prints how the time grows. `--only` chooses one of these pa
 Arguments are rendered charts, each of which gets all default events, on the nodes that are invented for it and on 48.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -7,8 +7,6 @@ yardstick. To compare a case with an earlier commit:
     python -m benchmarks.against_baseline COMMIT "benchmarks.many_workloads_speed twenty pass"
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

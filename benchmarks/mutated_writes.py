@@ -10,8 +10,6 @@ in different namespaces share a log, in which only the mutated controllers of th
 Mutations know nothing of controllers, so a few are legal, as when two pods tie for deletion. An altered name refers to nothing.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import json

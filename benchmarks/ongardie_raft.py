@@ -8,8 +8,6 @@ checkers have counted this model's states, so that theirs can be compared with o
 As a program it explores the model once, and prints what that took as one line of JSON.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

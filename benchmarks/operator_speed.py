@@ -7,8 +7,6 @@ a fault. `--busy` loads the processors meanwhile.
 The exit code is 1 if groups differ, or if there is an alarm.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

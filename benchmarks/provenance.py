@@ -1,7 +1,5 @@
 """The first line of a measurement, which names the commit and the release that are measured."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

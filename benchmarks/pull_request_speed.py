@@ -9,8 +9,6 @@ plain folders) and `helm` (the same over charts). In `invariant`, the change ins
 `--alone` instead compares with a repository that has only the changed application, including all programs, with a warm cache.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ Each search runs in a fork of this process, so it finds nothing that another has
 goals of their theorems. The exit code is 1 if a search does not hold.
 """
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import sys

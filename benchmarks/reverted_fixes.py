@@ -10,8 +10,6 @@ probe or a port. It left out changes to the values of remote charts. It kept the
 although no check of manifests can know that.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import resource

@@ -3,8 +3,6 @@
 The exit code is 1 if a search gets no verdict.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -4,8 +4,6 @@ The log has rollouts of the reference. The further pods have the 150 lines of re
 names, addresses, times, volumes and the ids of containers.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tempfile

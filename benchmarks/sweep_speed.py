@@ -6,8 +6,6 @@ It sweeps the creation of a pod twice, with one process: first with one kind of 
 The time includes the start of the command, and the memory is the peak of its largest process.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

@@ -4,8 +4,6 @@ All properties are checked, also at ten times the length, and where nearly every
 loading the specification, and includes compiling it.
 """
 
-from __future__ import annotations
-
 import json
 import tempfile
 import time

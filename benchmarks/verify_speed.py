@@ -4,8 +4,6 @@ The clone has empty caches, also for pip. The machine must be idle. `--edits` al
 in impl/.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """Documented bugs as switches: how the bugs of each part are declared."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, fields
 
 from kubeproof.impl.release import RELEASED_BUGS

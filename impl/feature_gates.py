@@ -5,8 +5,6 @@ A changed default is the most common way in which a release changes its behaviou
 column of defaults is that of the release before the supported ones, so that the changes of the oldest one have decisions, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from enum import StrEnum
 from functools import cache

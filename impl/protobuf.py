@@ -1,7 +1,5 @@
 """Protobuf's wire format: the fields of a message by their numbers (protobuf.dev/programming-guides/encoding)."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 

@@ -50,8 +50,6 @@ That list may be incomplete. It comes from the changelogs, and from a comparison
 validation, some scheduler plugins, and the controllers of workloads, nodes, PDBs, namespaces and garbage collection.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from enum import Enum, StrEnum

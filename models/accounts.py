@@ -9,8 +9,6 @@ included: it can hit the Secret of a new account with the same name. Tokens of t
 they nor authentication are described.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import (

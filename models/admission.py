@@ -9,8 +9,6 @@ Each quota, and each resource in it, is an instance of its own: `limited` are th
 A namespace is removed in four steps: it is marked as terminating, the controller waits, deletes all objects, and removes it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall, iff

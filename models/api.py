@@ -14,8 +14,6 @@ version as a precondition. If another write overtakes it, it removes something e
 neither that a finalizer keeps its object, nor that the UID and version in a patch protect the next object of that name.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

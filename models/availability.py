@@ -8,8 +8,6 @@ A pod that fails by itself is excused until the next reduction, which has to do 
 controller overlooks can cost one more pod, down to none. The upper bound, maxSurge, is in surge/.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import CONTROLLER_STATUS, OWN_PODS, OWN_SETS, ROLLING
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps

@@ -14,8 +14,6 @@ hold between two restores. A list returns the current store, and a watch starts 
 clients no longer use the former cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

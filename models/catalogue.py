@@ -1,7 +1,5 @@
 """The specifications that are part of kubeproof, by name."""
 
-from __future__ import annotations
-
 from importlib import import_module
 
 from kubeproof.models.logic.links import Link

@@ -13,8 +13,6 @@ A pod names each claim that ever has the name in its volume. The specification o
 once their pod has shut down. It has no work queue: recovery assumes that the controller gets to each claim again.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

@@ -7,8 +7,6 @@ requested only for a Service with a finalizer, which keeps the Service until the
 A cloud request may be applied late, or its response may be lost. The properties assume that the controller reckons with that.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import KNOWN_OUTCOMES, NO_FENCING, ONE_WRITER, UNDISTURBED_REMOVALS

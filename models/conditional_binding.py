@@ -6,8 +6,6 @@ No election is needed, and no assumption about time. A node is a set of units, a
 scheduling/.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import ATOMIC_WRITES, FINAL_PHASES, FIXED_RESOURCES

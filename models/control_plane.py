@@ -15,8 +15,6 @@ received. A set has at most as many pods as replicas if each pod can be given a 
 each can be given a share for itself: "too few pods" and "fits" are "there is such an assignment", without arithmetic.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

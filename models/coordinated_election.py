@@ -10,8 +10,6 @@ As released, a holder does not renew a record that it has known for longer than 
 expired Lease only for another holder. Both can then wait forever. With `regrants`, it rewrites it for the same holder too.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import ATOMIC_WRITES, CHECKS_HOLDER, CURRENT_CACHES, ORDERLY_RELEASE, UNIQUE_IDENTITIES
 from kubeproof.models.logic import (
     ANY,

@@ -4,8 +4,6 @@ coverage.toml has the sentences. They sum up the hypotheses that all guarantees 
 prints each of those below them. Reading them loads no specification.
 """
 
-from __future__ import annotations
-
 import tomllib
 from functools import cache
 from pathlib import Path

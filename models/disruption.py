@@ -10,8 +10,6 @@ The controller counts the healthy pods in its cache, of which the proofs know on
 write names a resourceVersion, so it builds on the stored `disruptedPods`. Both are true of a former leader, too.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import CONTROLLER_STATUS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps

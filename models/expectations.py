@@ -4,8 +4,6 @@ Its informer lags, so it adds the pods that it expects to those in its cache. Bu
 workload lowers that, whoever has created it, and so do a failure, a timeout and an expiry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

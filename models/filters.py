@@ -6,8 +6,6 @@ pods are all that may be bound. Without that hypothesis a decision may miss any 
 which covers any number of schedulers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.models.hypotheses import DEFAULT_FILTERS, FINAL_PHASES, FIXED_LABELS, NAMESPACES_CACHED, SCHEDULED_PODS

@@ -4,8 +4,6 @@ guards.toml has a table for each specification. A key is the name of a guard, or
 different conditions.
 """
 
-from __future__ import annotations
-
 import tomllib
 from functools import cache
 from pathlib import Path

@@ -5,8 +5,6 @@ say the same, must stand here: otherwise that command fails, and so does tests/m
 weaker formula still says all of the property's sentence. If it does not, add a run of `never`. The reasons are model-labelled.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.logic.weakening import WEAKENED
 
 BEYOND_SENTENCE = "the sentence does not state this part, which only the induction needs"

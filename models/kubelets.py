@@ -9,8 +9,6 @@ A kubelet that restarts loses its memory, but its containers run on. It must not
 it has confirmed.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps

@@ -24,8 +24,6 @@ A lock is a key attached to a lease. At most one living lease has it. That its c
 promised (`two_at_work`): only fencing tokens help (`election`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from fractions import Fraction
 from typing import Any

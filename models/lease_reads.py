@@ -18,8 +18,6 @@ campaign must not read by its lease. So are PreVote, which only reduces campaign
 candidate that wins the term are modelled: links/lease_reads_on_raft.py shows that there is only one winner.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from fractions import Fraction
 

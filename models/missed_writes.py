@@ -4,8 +4,6 @@ surge/ has that controller on the shared environment, and proves that there are 
 rolling_update.py and availability.py need only their effect, so they have a fault for each instead of processes and caches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.models.hypotheses import KNOWN_OUTCOMES, LISTS, ONE_WRITER, OWN_SIZES

@@ -11,8 +11,6 @@ its pods, however punctually it renews its Lease.
 That no two pods of one identity run, whatever happens to nodes, is in kubelets.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

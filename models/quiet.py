@@ -6,8 +6,6 @@ unless it is one of some named events. By induction over the steps, the same is 
 whatever has happened before it. Chandy and Misra call such a property `unless` ("Parallel Program Design", 1988).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -21,8 +21,6 @@ were committed after a quorum had left the leader's term, so they are due only i
 all others when it records its commit index, as it has committed an entry of its own term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

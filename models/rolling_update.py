@@ -9,8 +9,6 @@ That each ReplicaSet by itself keeps to its size is proven in replica_set/ and c
 reduce its ReplicaSets is in availability.py.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import COUNTED_PODS, FINAL_PHASES, OWN_PODS, OWN_SETS
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps

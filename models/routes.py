@@ -11,8 +11,6 @@ Routes and patches name a node without its UID, as in the release. So a node tha
 declared available without a route, until a later pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

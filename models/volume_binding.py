@@ -5,8 +5,6 @@ be stale. A binding is two writes. The first one lets the volume name the claim,
 claim name the volume. Two volumes may name one claim for a while, and the one that loses becomes free again.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.logic import ANY, Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps
 

@@ -1,7 +1,5 @@
 """Finds the code blocks of the manual, so that a test can run one as it is written."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from textwrap import dedent

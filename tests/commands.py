@@ -3,8 +3,6 @@
 A command has its own process, folder and environment, as in a shell, but starts in milliseconds.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Mapping, Sequence

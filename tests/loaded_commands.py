@@ -1,7 +1,5 @@
 """What commands.py has imported before it runs commands."""
 
-from __future__ import annotations
-
 import gc
 import pkgutil
 from functools import cache

@@ -3,8 +3,6 @@
 It sees each file as pytest collects it, before a marker or a name selects cases. So the suite is not collected a second time.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Generator, Iterable, Iterator, Mapping
 from pathlib import Path

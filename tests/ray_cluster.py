@@ -3,8 +3,6 @@
 The part of ray that reports its use to others is not started: it would look up the cloud's metadata even if reports are off.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

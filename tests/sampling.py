@@ -1,7 +1,5 @@
 """Ways to run only a part of the cases."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import Any

@@ -11,8 +11,6 @@ marked `console continued` continues the session before it.
 A command that is nothing but a call of kubeproof needs no shell: it runs in a fork of a process that has imported everything.
 """
 
-from __future__ import annotations
-
 import doctest
 import os
 import re

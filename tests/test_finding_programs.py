@@ -1,7 +1,5 @@
 """The programs that show bugs of etcd, jgroups-raft and kine without kubeproof do what their pages say."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The manual is current and connected. test_documentation.py runs its examples."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

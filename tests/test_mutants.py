@@ -1,7 +1,5 @@
 """`make mutants` generates mistakes that compile, and tells those that a check finds from those that none does."""
 
-from __future__ import annotations
-
 import gc
 import sys
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Replacements for sleeps and stopwatches, whose results depend on the speed of the machine."""
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import sys

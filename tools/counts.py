@@ -1,7 +1,5 @@
 """Counts the states of a shipped scenario anew, at each size and in each release that its file pins. seeds.py is the command."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby

@@ -3,8 +3,6 @@
 ETCDUTL must know --bump-revision, as that of 3.6 does.
 """
 
-from __future__ import annotations
-
 import gzip
 import io
 import shutil

@@ -3,8 +3,6 @@
 Each guard goes to the first scenario that reaches it: those of the main job come first, and among them the smallest.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from kubeproof.conformance.commands.verify import checks, guards

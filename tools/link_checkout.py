@@ -3,8 +3,6 @@
 That needs setuptools and takes several seconds, which `make verify` saves. pip can uninstall or replace the result.
 """
 
-from __future__ import annotations
-
 import csv
 import os
 import shlex

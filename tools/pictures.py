@@ -1,7 +1,5 @@
 """Makes the pictures in docs/images from the pages of real results: `python -m tools.pictures`. It needs Chromium on the PATH."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

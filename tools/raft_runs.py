@@ -4,8 +4,6 @@ The reference takes some random walks, and the one with most kinds of actions is
 not. Then go.etcd.io/raft takes the steps of all its members, and its outcomes are written.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping, Sequence
 from functools import partial

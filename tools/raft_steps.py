@@ -4,8 +4,6 @@ The reference takes many random walks. The histories of members are kept that ad
 go.etcd.io/raft takes the steps of these histories, and its outcomes are written.
 """
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Python discards the docstring below a field, and msgspec's schema describes what
 read from the source, and the schema is adjusted to describe the output.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 from functools import cache

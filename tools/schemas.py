@@ -1,7 +1,5 @@
 """Generates the JSON Schemas of Runs, facts, the node protocol and results from their types. `make docs` writes them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ A mistake may change nothing in the main job but such a number. So this first ru
 if any check fails in another way. It also counts the scenarios of the groups `full` and `bugs`, and the larger sizes.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Collection, Sequence

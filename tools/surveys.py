@@ -5,8 +5,6 @@
 Run it after a change of the failover model, or of how workloads are shrunk. It takes some minutes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -4,8 +4,6 @@
 it may look cheap only because an earlier test has paid for a fixture or a memo that both need. Delete its row to bring it back.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path

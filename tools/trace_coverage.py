@@ -4,8 +4,6 @@ With guards, it checks only their edits. `--keep FOLDER` also writes the edited 
 A replayed recording has no such trace.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

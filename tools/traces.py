@@ -1,7 +1,5 @@
 """Regenerates traces/ byte for byte: `python -m tools.traces`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping
 from hashlib import sha256

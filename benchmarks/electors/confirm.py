@@ -1,7 +1,5 @@
 """Runs recipes side by side on one real kube-apiserver, and prints a timeline for each."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

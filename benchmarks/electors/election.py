@@ -3,8 +3,6 @@
 Nothing here uses the server, the faults or the checker of `kubeproof conform elector`, whose findings it confirms.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

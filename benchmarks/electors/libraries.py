@@ -3,8 +3,6 @@
 A build copies a driver's source to FOLDER/NAME, compiles it there, and writes one launcher FOLDER/bin/VARIANT for each variant.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The recipes of findings/electors.md. Each makes one fault on the real API server, and then watches the candidates."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Callable

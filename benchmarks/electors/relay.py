@@ -1,7 +1,5 @@
 """A TCP relay on loopback between one candidate and the API server. It fails as a network does, and does not read TLS."""
 
-from __future__ import annotations
-
 import socket
 import time
 from contextlib import suppress

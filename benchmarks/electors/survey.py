@@ -1,7 +1,5 @@
 """Runs `kubeproof conform elector` on one driver after the other, and prints the results as a table in Markdown."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Tests each bug, and prints the score of each file of bugs."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections import Counter

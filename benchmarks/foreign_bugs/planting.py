@@ -4,8 +4,6 @@ The edits of all bugs are applied, but only BUG is switched on. It may be `none`
 condition was ever true, although a client may not have seen a difference. The ARGUMENTs are those of kubeproof.
 """
 
-from __future__ import annotations
-
 import builtins
 import runpy
 import sys

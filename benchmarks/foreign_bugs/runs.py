@@ -1,7 +1,5 @@
 """Runs a default test against the reference with one planted bug."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

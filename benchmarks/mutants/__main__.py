@@ -1,7 +1,5 @@
 """Tries a seeded sample of the mutants of each package, or those of a table. Prints their fates, the scores, and the coverage."""
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

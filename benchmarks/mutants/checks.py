@@ -1,7 +1,5 @@
 """The checks of `kubeproof verify --shipped` besides the proofs, one by one. Each returns what it has found, or ""."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 

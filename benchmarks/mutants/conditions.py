@@ -4,8 +4,6 @@ A condition can be true and false, and what `<` or its like compare can also be 
 condition counts, also one that only a documented bug, another release or another configuration can reach.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Measures the processor time of each check, and the statements of impl/ that it executes."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

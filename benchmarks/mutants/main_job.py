@@ -10,8 +10,6 @@ first violation. That measurement is right only while impl/ and the checks are u
 function only to the first check that calls it.
 """
 
-from __future__ import annotations
-
 import argparse
 import multiprocessing
 import signal

@@ -1,7 +1,5 @@
 """One-line mistakes in impl/: how they are generated, and how one gets into a process, before or after its import."""
 
-from __future__ import annotations
-
 import ast
 import csv
 import gc

@@ -1,7 +1,5 @@
 """The default tests of a mutant's own package, as one check for a trial."""
 
-from __future__ import annotations
-
 from contextlib import redirect_stdout
 from functools import partial
 from io import StringIO

@@ -5,8 +5,6 @@ the corpus and the other real traces that execute its statement. It is *found* i
 *crashed* if none differs, but the reference raises an exception in one.
 """
 
-from __future__ import annotations
-
 import argparse
 import gzip
 import multiprocessing

@@ -1,7 +1,5 @@
 """Records which statements of impl/ are executed. A tracer would make the checks five times as slow, so the code is rewritten."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator, Sequence

@@ -8,8 +8,6 @@ cluster` with all faults, from 1 on. They get the processor time that the sweeps
 its first violation.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 from collections.abc import Callable, Iterator

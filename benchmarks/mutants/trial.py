@@ -1,7 +1,5 @@
 """Runs the checks that execute a mutated statement, in a fork of this process, until one finds the mistake."""
 
-from __future__ import annotations
-
 import multiprocessing
 import signal
 import sys

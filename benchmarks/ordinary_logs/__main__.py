@@ -3,8 +3,6 @@
 The exit code is 1 unless the whole log holds.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads applications.yaml."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubeproof.conformance.conform.generated.grammar import FOLDER, Family, read_families

@@ -1,7 +1,5 @@
 """Measures the written plans and many generated ones, and replaces the choice in conformance/conform/plans/."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Runs plans on the reference, in this process and on a virtual clock, and measures what each covers."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator

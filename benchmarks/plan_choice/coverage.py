@@ -1,7 +1,5 @@
 """Defines what a plan covers, and what it costs."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 BRANCH = "branch"

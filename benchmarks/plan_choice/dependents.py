@@ -3,8 +3,6 @@
 Each controller has code of its own for them, so a plan for one kind says nothing about another.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import product

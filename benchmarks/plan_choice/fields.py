@@ -1,7 +1,5 @@
 """Lists the fields of an object as far as code may tell them apart, and omits one of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ wait, since a test accepts any node that fits. The mistakes are those of indepen
 is ignored, or a change is not noticed.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial

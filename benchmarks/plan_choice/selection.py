@@ -1,7 +1,5 @@
 """Takes the plans that cover most for their cost, by the greedy method for budgeted maximum coverage."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence, Set
 from typing import NamedTuple

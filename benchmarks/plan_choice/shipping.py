@@ -1,7 +1,5 @@
 """Writes the chosen plans into the package."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ of pods. Others have one branch, which does not pay for the steps that lead to i
 rests, so a plan of any family may cover it. dependents.py has the situations that count once for each kind of owner.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import product

@@ -1,7 +1,5 @@
 """Plays stories one after the other on one control plane, which is repaired in between."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -4,8 +4,6 @@ New connections go to the healthy servers in turn, without a second try. A check
 it has no response by the next one. Two failures take a server out, and one success brings it back.
 """
 
-from __future__ import annotations
-
 import select
 import socket
 import time

@@ -7,8 +7,6 @@ that `failover` does not bound, because it predicts a permanent outage, is not c
 does not count. No overloaded run is excused.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ It starts four members on loopback, and prints the voters that each has at the e
 entries before it falls behind. Other options are passed to etcd.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import socket

@@ -5,8 +5,6 @@
 Run it as root. The three API servers use that member alone, with one other, and with both others.
 """
 
-from __future__ import annotations
-
 import json
 import socket
 import time

@@ -3,8 +3,6 @@
 unshare --net python -m benchmarks.real_failover.shutdown OUT
 """
 
-from __future__ import annotations
-
 import json
 import os
 import signal

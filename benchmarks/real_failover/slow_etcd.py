@@ -6,8 +6,6 @@ strace delays each fdatasync, and proxies between the members delay or cut their
 and reading.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -6,8 +6,6 @@
 - A leader: the time at which the last holder of the Lease was first seen, or 0 if it has never changed.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from contextlib import suppress

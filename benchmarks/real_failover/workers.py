@@ -3,8 +3,6 @@
 A worker renews its Lease every 10 s, and reports a new pod as ready within a second. Each workload has one pod, on worker-1.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 The exit code is 1 if a log is violated or invalid. The PATH selects the release of Kubernetes.
 """
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Checks a recording in the forms that users have: whole, rotated, with a snapshot, and cut at random places."""
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Cuts an audit log as a rotation or a copy does, and reduces it to what other audit policies would have logged."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 

@@ -8,8 +8,6 @@
 | recording.json | the version, the seed, the number of steps, and the `line` of audit.log with which running.log starts |
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

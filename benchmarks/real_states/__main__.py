@@ -3,8 +3,6 @@
 A recording that exists is only checked. The exit code is 1 if such an invariant holds, or if a search fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

@@ -3,8 +3,6 @@
 The values are computed here, and not with the evaluator of invariants, so that they are an independent oracle.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

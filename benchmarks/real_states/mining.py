@@ -1,7 +1,5 @@
 """Generates invariants that a recorded run refutes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import permutations
 from random import Random

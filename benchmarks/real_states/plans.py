@@ -1,7 +1,5 @@
 """Draws what happens in a run, and names the search that must cover it."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import NamedTuple
 

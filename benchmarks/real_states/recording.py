@@ -1,7 +1,5 @@
 """Runs plans on a real control plane, and returns every change of the objects that an invariant can read."""
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack

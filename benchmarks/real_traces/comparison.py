@@ -1,7 +1,5 @@
 """Checks all recordings of Raft or of Kubernetes twice: against the specification, and with the rules."""
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections import Counter

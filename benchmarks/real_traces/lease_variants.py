@@ -4,8 +4,6 @@ A wrong variant ends with one write of a Lease that no elector may make, or that
 users' logs have: a rotation, a missing server, skewed clocks, a lower audit level, or repeated lines.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import deepcopy
 from datetime import datetime, timedelta

@@ -4,8 +4,6 @@ A wrong variant has one altered field, or lacks or repeats one line. That knows 
 repeated line is a duplicated message. A right variant has what users' files have: a late start, or a file for each node.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import deepcopy
 from pathlib import Path

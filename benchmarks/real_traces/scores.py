@@ -1,7 +1,5 @@
 """Checks random variants of recordings, and prints both scores of a specification, with those of the rules."""
 
-from __future__ import annotations
-
 import tempfile
 from collections import Counter, defaultdict
 from pathlib import Path

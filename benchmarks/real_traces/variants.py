@@ -1,7 +1,5 @@
 """Defines a variant of a recording, and reads and writes its lines."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Runs the recipe for each bug, and prints the score."""
 
-from __future__ import annotations
-
 import argparse
 import shutil
 from collections import Counter

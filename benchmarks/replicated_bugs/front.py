@@ -1,7 +1,5 @@
 """Passes etcd's gRPC calls on to one member, through a switch. A message that the switch leaves alone passes byte for byte."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 from collections.abc import AsyncIterator, Mapping

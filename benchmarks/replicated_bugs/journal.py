@@ -1,7 +1,5 @@
 """What the fronts of a cluster remember across kills. They all append to one file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

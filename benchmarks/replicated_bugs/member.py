@@ -1,7 +1,5 @@
 """The real member behind a front, and what the front knows of it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from contextlib import suppress

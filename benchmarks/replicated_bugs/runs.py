@@ -1,7 +1,5 @@
 """Runs the manual's recipe on three members that have fronts."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections import Counter

@@ -1,7 +1,5 @@
 """The bugs of bugs.toml, as changes to the requests and responses that pass a front."""
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Mapping, Sequence

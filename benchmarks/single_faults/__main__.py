@@ -1,7 +1,5 @@
 """Checks each setup, and prints the score."""
 
-from __future__ import annotations
-
 import argparse
 import csv
 import re

@@ -1,7 +1,5 @@
 """Plans the runs of each release and seed, and prints the score."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from collections import Counter, defaultdict

@@ -4,8 +4,6 @@ What etcd's own tests need is taken from their README, their Makefile, and their
 special build of etcd.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

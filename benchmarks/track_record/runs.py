@@ -1,7 +1,5 @@
 """Runs the manual's commands on one release of etcd, and finds the symptoms of its bugs in their results."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

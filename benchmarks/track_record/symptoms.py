@@ -4,8 +4,6 @@ Each symptom is a method of `Recording`. Once the store has lost or repeated a w
 symptoms of watches count only before that. A symptom can miss its bug, which lowers the score.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from math import inf

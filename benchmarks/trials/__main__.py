@@ -1,7 +1,5 @@
 """Runs the cases of a trial, and prints the score of each group."""
 
-from __future__ import annotations
-
 import argparse
 import os
 from collections import Counter, defaultdict

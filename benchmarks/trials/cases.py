@@ -1,7 +1,5 @@
 """Reads the cases of a trial, and runs one."""
 
-from __future__ import annotations
-
 import csv
 import re
 import resource

@@ -5,8 +5,6 @@ lists the adapter if a probe has a CustomResourceDefinition in its group, and an
 of the group `simple.example.com` lack `deletecollection`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 

@@ -1,7 +1,5 @@
 """Runs a case on instrumented programs, and keeps Go's coverage counters if the reference explains all its writes."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import signal

@@ -3,8 +3,6 @@
 Unlike a log, this contains each filter's reason, each score, the victims on each node, and the changes that cause a retry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

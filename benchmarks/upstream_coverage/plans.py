@@ -1,7 +1,5 @@
 """The cases that run in the harness of `kubeproof conform`: its plans, its request scripts, generated plans, and probes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
 from functools import partial

@@ -15,8 +15,6 @@ starts with. Other keys only hold anchors. Beyond the keys of a plan, a probe ma
   Otherwise they are `KIND [RESOURCE] [STEPS]`, such as `hold pods 2` or `expire`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

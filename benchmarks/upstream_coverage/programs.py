@@ -1,7 +1,5 @@
 """Puts the instrumented programs on the PATH, and finds their version."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

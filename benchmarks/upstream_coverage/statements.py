@@ -1,7 +1,5 @@
 """Finds the blocks of Go's profiles in the source of Kubernetes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import cache

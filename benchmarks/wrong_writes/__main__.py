@@ -1,7 +1,5 @@
 """Prints the verdicts of each case, and then their counts."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

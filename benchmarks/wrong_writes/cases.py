@@ -1,7 +1,5 @@
 """Draws rotated pieces of a recording, each with a snapshot and perhaps one wrong write."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ They follow from what Kubernetes documents, and use nothing of the checker. They
 no mutating webhook, and an administrator who deletes pods only while their owners exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 from typing import Any, NamedTuple

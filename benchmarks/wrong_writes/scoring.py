@@ -1,7 +1,5 @@
 """Checks cases with and without their snapshots, and prints the outcome of each and then their counts."""
 
-from __future__ import annotations
-
 import gc
 import tempfile
 from collections import Counter, defaultdict

@@ -6,8 +6,6 @@ the loop here feeds it one event at a time. Other formats, such as client histor
 run/reading/format.py defines both interfaces. Bad input becomes the verdict `invalid`, and a limit `unknown`.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence

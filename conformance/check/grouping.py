@@ -5,8 +5,6 @@ format says which of its inputs are of one cluster, and which may be. A snapshot
 that are given with it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import defaultdict

@@ -4,8 +4,6 @@ A folder of logs often has files in no known format. The result names them, so t
 whole folder.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

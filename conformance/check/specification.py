@@ -1,7 +1,5 @@
 """The entry point of `kubeproof check --spec`: loads a specification, and checks the files of one run against it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager

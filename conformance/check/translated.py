@@ -1,7 +1,5 @@
 """Recognises the real traces that `kubeproof check --spec` translates itself, such as audit logs, and finds their reader."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import tee

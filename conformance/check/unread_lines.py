@@ -6,8 +6,6 @@ explain is replaced by one about the line. A violation stands if it is complete 
 checker has allowed for the line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import UNSET, structs

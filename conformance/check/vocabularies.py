@@ -8,8 +8,6 @@ To rule out the earlier specification, use any of the newer names, as the header
 specifications, and `simulate --spec` writes only the current names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import chain
 

@@ -4,8 +4,6 @@ They do not ship with kubeproof, since some need Go or Rust, and others are old 
 nodes/. A library that cannot be installed is skipped, which is an error only if the user has named it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import click

@@ -1,7 +1,5 @@
 """Selects the problems of a Diagnosis that CI shows at a line of the repository, for SARIF, annotations and JUnit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ An annotation is a line such as `::error file=app.yaml,line=7::message` in the j
 true, on stderr, where they do not mix with `--json`.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.cli.alerts import list_alerts
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.headings import Heading

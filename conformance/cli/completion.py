@@ -4,8 +4,6 @@ Ids and settings come from the glossary (manual.py), since importing the models 
 name matches.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import shlex

@@ -4,8 +4,6 @@ It first tries Helm, kustomize, git and ORAS as `verify` does. Then it lists Pyt
 and third-party Raft libraries, each with its purpose and how to get it. Missing parts are no error.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Iterator

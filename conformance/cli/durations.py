@@ -1,7 +1,5 @@
 """The types of options that take a duration, such as 15s or 1m30s."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from fractions import Fraction
 from math import inf, nan

@@ -4,8 +4,6 @@ controller-runtime's envtest starts the `kube-apiserver` and `etcd` that it find
 stand-ins with those names (envtest/assets.py), and prints their folder.
 """
 
-from __future__ import annotations
-
 import os
 from importlib.util import find_spec
 from pathlib import Path

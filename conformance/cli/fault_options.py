@@ -1,7 +1,5 @@
 """The options with which users inject their own faults, so that they are spelled and behave alike in each command."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import click

@@ -3,8 +3,6 @@
 One id may be declared in several places, such as a property that is both proven and checked in traces. They share a paragraph.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Sequence

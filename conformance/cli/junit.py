@@ -4,8 +4,6 @@ Each result is a test case, with the text that `-v` would print for it. `violate
 errors. A mutant that is refuted as expected passes, and a missing expected violation fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import BinaryIO
 from xml.etree import ElementTree

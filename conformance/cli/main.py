@@ -5,8 +5,6 @@ default codes. Each command has a module, which is imported when it is needed. E
 their command runs, so that `kubeproof --help` starts fast.
 """
 
-from __future__ import annotations
-
 import difflib
 import errno
 import io

@@ -4,8 +4,6 @@ Importing the declarations of all properties, bugs, scenarios and specifications
 line about each into glossary.ndjson, which `kubeproof help`, lists and completion read in some milliseconds.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator
 from pathlib import Path

@@ -5,8 +5,6 @@ start over PySyncObj's own TCP transport on loopback. Run `python -m kubeproof.c
 was written by `kubeproof explore`.
 """
 
-from __future__ import annotations
-
 import sys
 
 from kubeproof.conformance.explore.plain import find_violated_invariant

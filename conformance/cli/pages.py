@@ -3,8 +3,6 @@
 A page of the manual is named by its path in docs/, such as ci.md, and any other by its path in the repository.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ranks the sections that `kubeproof help` has found for some words or for a question, and makes places of the best."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple

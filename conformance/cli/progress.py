@@ -3,8 +3,6 @@
 Only a terminal gets it. In the log of a CI job, every update would stay.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext

@@ -4,8 +4,6 @@ Deriving the answers needs all specifications, which take seconds to load. So to
 promises.ndjson, and this module only reads that file.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -5,8 +5,6 @@ BM25F, a section is known by its text, its headings, and the texts of the links 
 has several of the words, and from a page that is about them. The index is built for each question, so it is never out of date.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter, defaultdict

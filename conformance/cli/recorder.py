@@ -5,8 +5,6 @@ wrapper for each supported library, as source code that the user builds in. All 
 a conflict leaves no partial copy.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

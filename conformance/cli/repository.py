@@ -4,8 +4,6 @@ CI systems identify a file by that path, but a command may run in any subfolder.
 or that the CI system names as its checkout.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from itertools import accumulate

@@ -7,8 +7,6 @@ Workloads with the same cause share one alert, whose other lines are `relatedLoc
 `KIND/warning` or `hazard/ID`. A run that a limit or an error has stopped has `executionSuccessful: false`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Describes the scenarios that ship, for `kubeproof explore --list` and `kubeproof explore NAME --help`."""
 
-from __future__ import annotations
-
 import sys
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ A description is one or two sentences, so it never has all words of a question, 
 word counts the more, the fewer scenarios have it, and a scenario must have a large share of what was asked.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import Counter

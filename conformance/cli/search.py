@@ -5,8 +5,6 @@ words. It ranks by how often it has them for its length (as in BM25), and higher
 No section has all words of a question, so questions.py looks those up.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """`kubeproof show`, which prints a Run as text, and `kubeproof export`, which converts one for other viewers."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Prints text and tables for people. They are fitted into a terminal, and left as they are in a pipe."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Sequence

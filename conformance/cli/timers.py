@@ -1,7 +1,5 @@
 """The click options for the timers of a leader election, for `kubeproof failover --lease`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

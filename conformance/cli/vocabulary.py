@@ -1,7 +1,5 @@
 """The words of the field that the searches of `kubeproof help` treat alike, and those that they ignore."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 

@@ -3,8 +3,6 @@
 A test takes the headings, labels and titles from the code that prints them, and fails if one is missing here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.cli.manual import FAILURES as FAILURES_PAGE

@@ -5,8 +5,6 @@ This module recognises the kinds by the start of their text, and neither validat
 people: it never changes a verdict or a message.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

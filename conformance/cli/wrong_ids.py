@@ -4,8 +4,6 @@ Each engine knows only its own ids, so it can merely list these. The glossary kn
 hint for people: it never changes a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import click

@@ -5,8 +5,6 @@ features. Those that only the themes of recorded responses show have a list of t
 A run is always judged by the file as it was before, so an update that is left in a CI job hides nothing.
 """
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 tomlkit's own `del` drops the comments of an entry with it, so entries are removed by copying what stays.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 import tomlkit

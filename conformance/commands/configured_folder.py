@@ -3,8 +3,6 @@
 A configuration that is ignored lets a broken invariant pass, so it counts wherever in the repository the command is typed.
 """
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """A Job is one input with the function that checks it. It turns exceptions into results: one bad input hides no other."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The base class of each command's options, and the types of value that several commands have."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Annotated, Any, ClassVar
 

@@ -1,7 +1,5 @@
 """What a user demands of results beyond their verdicts: checked properties, and the violations that scenarios expect."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import NamedTuple, Self
 

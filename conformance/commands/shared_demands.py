@@ -1,7 +1,5 @@
 """Accounts for the demands that are meant for any of a command's inputs, such as an option that only some files need."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from functools import partial
 

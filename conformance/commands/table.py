@@ -1,7 +1,5 @@
 """The presenter of each kind of result. A row names its module, which is imported only for such a result."""
 
-from __future__ import annotations
-
 from importlib import import_module
 
 from kubeproof.conformance.report.presenter import AnyPresenter, Present, Presenter

@@ -4,8 +4,6 @@ Neither tomllib nor tomlkit returns positions, and a search for the key's text w
 this bisects for the shortest start of the file in which tomllib finds the key.
 """
 
-from __future__ import annotations
-
 import tomllib
 from bisect import bisect_left
 from contextlib import suppress

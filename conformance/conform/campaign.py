@@ -5,8 +5,6 @@ tester.py decide. Released Kubernetes is known to violate some properties under 
 findings that their causes fit (known_flaws/hazards), unless the user passes `--forbid`.
 """
 
-from __future__ import annotations
-
 import shlex
 import shutil
 from collections.abc import Iterator, Sequence

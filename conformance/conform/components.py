@@ -5,8 +5,6 @@ enables only the controllers that the plan is about, lifts the rate limit, and a
 depend on the machine's load.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Sequence

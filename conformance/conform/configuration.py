@@ -5,8 +5,6 @@ whose `clientConnection` points to the test's cluster. If the file has only cust
 `default-scheduler`, so that it schedules the pods of the plans.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

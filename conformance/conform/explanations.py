@@ -12,8 +12,6 @@ does. Descriptive fields, such as annotations, never count. If a flag concerns t
 is `unknown` instead, unless `--accepted` lists the difference.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Sequence
 

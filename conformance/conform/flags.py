@@ -7,8 +7,6 @@ scheduler's `--config`, and the flags of a fork. A difference under a flag that 
 The lists follow `--help` of Kubernetes 1.34.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

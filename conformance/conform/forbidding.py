@@ -1,7 +1,5 @@
 """The demands of `--forbid` for a controller manager or a scheduler. A hazard is tested only under the faults that provoke it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from kubeproof.conformance.operators.harness.inputs import Fault

@@ -4,8 +4,6 @@ An expression does not say which object is wrong. So a finding has the object wh
 then all objects of the kinds that the expression reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 

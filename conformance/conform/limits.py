@@ -4,8 +4,6 @@ docs/generated/harness-limits.md is generated from these lists. A controller man
 operators, so the limits in operators/limits.py apply to it, too.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform import components, versions
 from kubeproof.conformance.conform.apiserver import reads, work
 from kubeproof.conformance.conform.cluster import (

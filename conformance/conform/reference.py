@@ -5,8 +5,6 @@ the same controllers, with the same timers, the same kind of initial list and th
 pseudo-command, which the harness runs in its own process (operators/harness/control_plane/in_process.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.operators.harness.control_plane.in_process import RELEASE, STALE_LISTS

@@ -5,8 +5,6 @@ requests. A script that needs cluster-wide objects has the precautions of `confo
 it has no workloads.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 
 from kubeproof.conformance.conform.cluster.api import Api

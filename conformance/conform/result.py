@@ -5,8 +5,6 @@ the reference, and a table of outcomes for each kind of fault. A property with a
 Kubernetes does not guarantee it.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable
 from contextlib import suppress

@@ -7,8 +7,6 @@ Scripts run without faults, unless `--only` selects some. A script waits in real
 only the processes that the script names, and the rules that are specific to scripts are not checked.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.components import Component
 from kubeproof.conformance.operators.harness.control_plane.scripts import list_actions, load_script
 from kubeproof.conformance.operators.harness.inputs import Step

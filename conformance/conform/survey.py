@@ -10,8 +10,6 @@ has been silent for as long as it may delay a reaction. So several of them run a
 or if the component listens on a fixed port. A run with `--upgrade-from` omits them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 

@@ -17,8 +17,6 @@ On a busy machine, the leader may lose its Lease although no fault was injected.
 a wrong write that no hazard explains, the result is at best `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from kubeproof.conformance.conform.components import find_version

@@ -4,8 +4,6 @@ They are not part of the harness's monitor, which `kubeproof operator` shares: n
 only `conform` has the hazards that say why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.operators.harness.record import Key, RecordedWrite, RuleFinding, Witness, build_history

@@ -22,8 +22,6 @@ A plan with custom or external metrics is `UNKNOWN`. A plan is also `UNKNOWN` if
 built-in API that the cluster does not serve, because that may be the cause.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import signal

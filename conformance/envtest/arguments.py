@@ -1,7 +1,5 @@
 """The arguments of kube-apiserver or etcd. Each flag is read by the code that implements it, and the rest is an error."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from fnmatch import fnmatchcase
 

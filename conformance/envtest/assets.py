@@ -1,7 +1,5 @@
 """Writes the folder for KUBEBUILDER_ASSETS: shell scripts with the names of the executables that envtest starts."""
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

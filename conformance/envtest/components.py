@@ -3,8 +3,6 @@
 The real envtest has none, so no pod runs and no garbage is collected. Suites rely on that, which is why they are off by default.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from functools import partial

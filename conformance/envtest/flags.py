@@ -4,8 +4,6 @@ A flag that was silently ignored could let a test pass for the wrong reason. So 
 or is rejected.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 import ssl

@@ -1,7 +1,5 @@
 """The `kube-apiserver` of envtest: starts the server, and tells the user if it cannot."""
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

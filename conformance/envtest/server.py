@@ -3,8 +3,6 @@
 kube_apiserver.py calls `serve`. Unlike `kubeproof serve`, it uses the suite's port and certificates, and records no Run.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

@@ -5,8 +5,6 @@ the store runs inside the API server. So this asks the stub for its --data-dir, 
 restart of the API server, as they would with a real etcd.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from urllib.parse import urlsplit

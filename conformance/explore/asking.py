@@ -8,8 +8,6 @@ Steps are pure, so any process may compute them. Children are forked, because a 
 messages and steps must be (`Channel`). Children exit when their pipe is closed, even if this process is killed.
 """
 
-from __future__ import annotations
-
 import gc
 import multiprocessing
 import sys

@@ -8,8 +8,6 @@ A *bound*, such as the maximum number of messages in flight, is treated as a cos
 therefore count the steps that bounds and budgets cut off in the same way. local_steps.py builds the table.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 import numpy as np

@@ -5,8 +5,6 @@ handle (`make_handle`), and the receiver looks the handle up (`value`). The obje
 that uses its handle.
 """
 
-from __future__ import annotations
-
 import pickle
 import select
 from multiprocessing.connection import Connection

@@ -4,8 +4,6 @@ The whole state of the breadth-first search is saved periodically, between two l
 and the same version of kubeproof, since the saved ids and states mean nothing to other code. saving.py makes the write atomic.
 """
 
-from __future__ import annotations
-
 import shutil
 import time
 from pathlib import Path

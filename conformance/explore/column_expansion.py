@@ -4,8 +4,6 @@ A state is a row with an integer for each of its fields. States get the numbers 
 results are the same. Paths are decoded, and replayed by the system's ordinary moves.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace

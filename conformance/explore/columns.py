@@ -7,8 +7,6 @@ The search in column_expansion.py uses this to take the moves of thousands of st
 A *table* is a named tuple of equally long columns, like a relation in a database.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial

@@ -5,8 +5,6 @@ module repeats the search and records the parent of every state. The search is b
 shortest path.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.graph import Way, decoded, way_along, way_to
 from kubeproof.conformance.explore.system import Model, Property

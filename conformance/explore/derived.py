@@ -1,7 +1,5 @@
 """Declares an attribute of a state for the search on integers (column_expansion.py), so that a model need not import numpy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 States are numbered in the order in which they are found.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence

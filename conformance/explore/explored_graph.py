@@ -7,8 +7,6 @@ Unlike state_graph.py, which does the same for small models in plain Python, thi
 off.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Hashable, Iterator
 from dataclasses import replace

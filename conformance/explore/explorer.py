@@ -8,8 +8,6 @@ Normally only a 64-bit hash of each visited state is kept, its *fingerprint*. Co
 which a *numbered* search records. `kubeproof explore` starts the search in scenarios/explore.py.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -8,8 +8,6 @@ These classes are finer than those of `Eventually` (liveness.py): events with di
 queue, are different classes. state_graph.py builds the graph in plain Python, and explored_graph.py from a compiled search.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from itertools import pairwise

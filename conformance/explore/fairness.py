@@ -8,8 +8,6 @@ liveness.py and fair_graph.py first choose a strongly connected component that h
 construct the loop (`build_fair_loop`). `is_fair` confirms a loop independently of the search's tables.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from itertools import pairwise
 from typing import NamedTuple

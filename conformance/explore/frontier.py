@@ -7,8 +7,6 @@ into buffers that the frontier hands out.
 parent, which counterexamples and liveness checks need.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple, Protocol

@@ -5,8 +5,6 @@ system itself (plain.py), without any cached table. That recovers the actions, a
 does not follow the path, that is an internal error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import Protocol

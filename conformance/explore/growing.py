@@ -4,8 +4,6 @@ The compiled search can use only plain arrays, and does not allocate. These clas
 calls as more local states and steps become known. The operations of the hash tables are in compiled/hashing.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

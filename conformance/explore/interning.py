@@ -7,8 +7,6 @@ So a dictionary first finds an equal value, and then the types are compared at e
 both values are the same objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Set
 from dataclasses import fields
 from operator import attrgetter

@@ -8,8 +8,6 @@ Deadlocks are detected in the same way, and so are *witnesses*: states which pro
 is reachable.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

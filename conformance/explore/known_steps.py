@@ -5,8 +5,6 @@ and evicts the least recently used scenarios. Its keys are digests of the scenar
 (saving.py), so editing that code invalidates an entry. Damaged entries are computed again.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Sequence

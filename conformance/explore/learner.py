@@ -5,8 +5,6 @@ those that are not. Between two rounds of the search, explorer.py passes these t
 (asking.py), adds them to the tables (local_steps.py, moves.py), and publishes the new tables to the workers.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 

@@ -7,8 +7,6 @@
 Fairness is weak (fairness.py): nothing stays enabled forever without happening, except for the events in `Eventually.unfair`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ local state may receive. The tables start empty, and are filled as the search ru
 This module also decodes steps back into objects, for coverage and refinement checks. compiled/tables.py documents the arrays.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 

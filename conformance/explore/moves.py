@@ -7,8 +7,6 @@ sent messages in one 64-bit word, followed by the difference (one for each permu
 As soon as a step is not simple or does not fit into the word, no moves are offered any more, and workers use the general loop.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

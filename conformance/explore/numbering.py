@@ -8,8 +8,6 @@ the components renamed. All images are interned together, so that the search can
 the least.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Mapping
 from itertools import permutations, product
 from typing import Any

@@ -4,8 +4,6 @@ The file may import other modules from its own folder, as if it were run as a sc
 exception in the user's code becomes one line with their file and line number, instead of an internal error of kubeproof.
 """
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections.abc import Iterator, Mapping

@@ -7,8 +7,6 @@ It is the oracle for the compiled search: tests compare the two, and every count
 walks (walks.py) and the graphs of small models (state_graph.py) run on it, too.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator
 from itertools import combinations

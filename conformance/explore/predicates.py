@@ -5,8 +5,6 @@ searches of this package therefore evaluate properties through this module. It a
 every order of its arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import permutations, repeat
 from operator import is_

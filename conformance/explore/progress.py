@@ -4,8 +4,6 @@ The total number of states is unknown in advance. Once the levels of the breadth
 an estimate of the remaining states and time.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Shortest routes over some of the edges that a search of whole states has recorded (whole.py). No step is taken again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ The table uses open addressing with linear probing. All rows probe their first s
 row probe their second one, and so on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

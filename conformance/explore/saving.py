@@ -8,8 +8,6 @@ The pickled values are immutable objects of kubeproof or of the user's model. A 
 can name such classes, but cannot contain code.
 """
 
-from __future__ import annotations
-
 import importlib
 import io
 import os

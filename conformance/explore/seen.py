@@ -9,8 +9,6 @@ are therefore in ascending order except for such collisions. Resizing uses that:
 while the old one is freed piece by piece.
 """
 
-from __future__ import annotations
-
 import mmap
 import sys
 from collections import deque

@@ -5,8 +5,6 @@ states of one path. Unlike explored_graph.py, which serves large models, it incl
 run that is only stuck at a bound can be told from a real counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

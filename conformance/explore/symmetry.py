@@ -9,8 +9,6 @@ the images, too. The initial state is tested like any other. It need not be its 
 futures.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import replace

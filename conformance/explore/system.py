@@ -9,8 +9,6 @@ event) that occurs: a few thousand calls for millions of global states. Steps mu
 immutable, hashable and canonical: equal situations are equal values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum

@@ -6,8 +6,6 @@ are shrunk: first, steps are omitted as long as the property is still violated (
 around the path's states looks for shorter paths between them.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace

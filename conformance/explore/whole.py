@@ -8,8 +8,6 @@ same levels, and compares whole states instead of hashes. It checks invariants, 
 Once its levels are large, the search of a system that is `Columnar` continues on integers (column_expansion.py).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from itertools import islice

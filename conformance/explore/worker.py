@@ -5,8 +5,6 @@ loop of compiled/kernel.py, adds the new states to the frontier, has their invar
 for local steps that are not cached yet. The compiled loops do not allocate, so all their buffers are created here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

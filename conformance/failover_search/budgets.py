@@ -1,7 +1,5 @@
 """Derives from the scenario of a search those with other budgets: a group of its faults, one fault less, or a second delay."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast
 

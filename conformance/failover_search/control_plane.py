@@ -8,8 +8,6 @@ server in time. The search treats a slow API server as a `pause`. Settings of `m
 description replace its machines. If kubeproof could not read a setting of the endpoint, `--forbid outage` gives `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

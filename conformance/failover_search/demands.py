@@ -1,7 +1,5 @@
 """Accounts for the forbidden hazards and the invariants of a search of files, and for what its omissions hide."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 
 from kubeproof.conformance.failover_search.hazards import OF_ANY_CLUSTER, demand_hazard, list_hazards

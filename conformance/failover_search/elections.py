@@ -3,8 +3,6 @@
 A takeover is one step in the model of workloads, however its leader is elected. So the election is searched by itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from msgspec.structs import replace

@@ -4,8 +4,6 @@ A forbidden hazard of the first kind passes, like a guard for a kind that the re
 kind is an unmet demand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.run.results.demands import Demand, DemandKind

@@ -10,8 +10,6 @@ If an invariant is limited to some `events`, the search `rollout` stands for the
 `drain+crash`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 The model of workloads cannot run an operator, so each one has a search of its own, of one takeover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import msgspec

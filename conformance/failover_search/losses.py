@@ -4,8 +4,6 @@ It follows each client to its address, to the API servers behind that, and to th
 no code with the bounds, which tests compare it with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from itertools import combinations
 from math import inf

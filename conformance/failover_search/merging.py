@@ -7,8 +7,6 @@ With several invariants, the search continues after the first violation, and the
 Only the first violation has steps and a trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec

@@ -4,8 +4,6 @@ The model has invented nodes and one invented container, so that workloads which
 a Run has nothing of the user's containers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

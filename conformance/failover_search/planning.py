@@ -1,7 +1,5 @@
 """Makes the searches for a user's files: one for each workload and each thing that happens to it, at several sizes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

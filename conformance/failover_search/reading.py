@@ -1,7 +1,5 @@
 """Reads the files of `kubeproof explore failover` with the readers of `kubeproof failover` and `kubeproof manifests`."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress

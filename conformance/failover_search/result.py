@@ -1,7 +1,5 @@
 """The entry point of `kubeproof explore failover FILE...`: runs the searches of a plan, and merges their results into one."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, nullcontext

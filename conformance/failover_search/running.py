@@ -1,7 +1,5 @@
 """Runs one search of a plan at one size."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial

@@ -10,8 +10,6 @@ less, down to the default budgets.
 A time limit changes none of this. Once all searches have had their budgets, it extends those that have left a question open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ The rows stand above the progress line, and are erased before the result is prin
 standard output nor a pipe. Workers send their sightings to the main process, which owns the terminal.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

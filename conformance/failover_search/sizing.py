@@ -5,8 +5,6 @@ So the sizes depend on the input, and neither on the speed of the machine nor on
 large gives no verdict, but the hazards that it has reached count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 

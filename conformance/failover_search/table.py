@@ -4,8 +4,6 @@ Only bounds can make a limit hold, and they cost little. So a description that p
 and any other one does not pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

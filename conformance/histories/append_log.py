@@ -6,8 +6,6 @@ Every order of concurrent appends gives another state, so a plain search explode
 the order of all appends before it. `look_ahead` uses that to prune the states that are not a prefix of a later response.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from heapq import heappop, heappush
 from typing import Any, ClassVar

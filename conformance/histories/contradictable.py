@@ -4,8 +4,6 @@ A history of writes alone, for example, is linearizable whatever the object did,
 each operation is tried with a nonsensical response, and in other states. The model must reject at least one such variant.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Any

@@ -5,8 +5,6 @@ their responses. Such an operation may have happened at any time, or never, whic
 as long as no order is legal, and each one that remains is needed. judge.py calls this when the search has failed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

@@ -12,8 +12,6 @@ Three reductions keep the frontier small:
   other superfluous.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ Operations whose intervals overlap are concurrent. One that has timed out, or wh
 and the end NEVER. What requests and responses mean is up to the model (model.py).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 A history does not say what its registers held before the first write. Jepsen's models assume nil, but a test may start at 0.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from typing import Any
 

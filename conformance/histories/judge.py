@@ -6,8 +6,6 @@ each for a legal order (frontier.py). An order is confirmed by a replay (witness
 The parts are searched in turns, with a growing number of steps, so that a hard part cannot hide a violation in an easy one.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.histories.explain import Explanation, explain

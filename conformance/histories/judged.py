@@ -4,8 +4,6 @@ A violation gets the conflicting operations with their lines in the file. A hist
 (contradictable.py) is reported as not checked, instead of as holding.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Collection
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Without that option, the model is inferred: it is the first one whose forms of requests fit the whole history.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.histories.append_log import AppendLog
 from kubeproof.conformance.histories.history import History
 from kubeproof.conformance.histories.model import CasRegister, KeyValue, Model, Register

@@ -12,8 +12,6 @@ gets a request with its recorded response, and returns the next state or rejects
             return state if answer in (state, UNKNOWN) else REJECTED
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, ClassVar

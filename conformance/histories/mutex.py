@@ -4,8 +4,6 @@ The state is whether the lock is held. So a history in which two acquisitions su
 The holder is not tracked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from typing import Any
 

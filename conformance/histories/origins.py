@@ -3,8 +3,6 @@
 That explains a violation better than a conflict of times does, and has other remedies. It decides no verdict.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A whole transaction is one atomic operation on one object, the database. So line
 serializability.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.histories.history import UNKNOWN

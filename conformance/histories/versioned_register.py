@@ -4,8 +4,6 @@ It serves the linearizability check of the workload `register` of jepsen-io/etcd
 along with its value. Versions make the check stricter, and also let the search prune impossible orders early.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import accumulate
 from typing import Any

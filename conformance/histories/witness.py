@@ -4,8 +4,6 @@ The search (frontier.py) is heavily optimized. This check shares nothing with it
 cannot produce a false `holds`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.histories.history import NEVER, History

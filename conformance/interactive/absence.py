@@ -9,8 +9,6 @@ Each has the settings of a whole run that starts with the path, so the model use
 broken. If one of them reaches the goal, nothing is shown.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The checksum notices an address that was made for another scenario or by another version of the model.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 from zlib import crc32
 

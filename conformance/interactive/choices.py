@@ -1,7 +1,5 @@
 """Turns the steps that are enabled into choices for a person: each with a sentence of its own, and in groups."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@
 `members` has the members as the view shows them.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Presents a coordinated election, with a line for the Lease, for the controller and for each candidate."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import cast
 

@@ -1,7 +1,5 @@
 """What the first screen offers: the documented hazards with a shortest path to each, the workloads and the faults."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.interactive.screen import DocumentedHazard
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import HAZARDS
 

@@ -11,8 +11,6 @@ leader, since the model does not know where that runs. `replay --real` cannot ch
 path.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache

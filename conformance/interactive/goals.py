@@ -3,8 +3,6 @@
 A search cannot look for the violation of an `Eventually`, because that is a loop and not a state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from itertools import combinations

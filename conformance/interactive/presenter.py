@@ -1,7 +1,5 @@
 """Puts the steps and states of a model into words and views. `failover` has the same for the failover model."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 

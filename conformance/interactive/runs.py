@@ -1,7 +1,5 @@
 """Opens a counterexample or a saved path as a position, from which one can go back or on."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.explore.plain import make_initial_state

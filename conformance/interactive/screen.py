@@ -1,7 +1,5 @@
 """What stepping through a model shows, as data that can be sent as JSON: a screen, and the result of a search from it."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec import Struct

@@ -1,7 +1,5 @@
 """Searches breadth-first from a given state, in short slices of work, so that the caller can show progress and cancel."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ plain semantics (explore/plain.py). To be fast enough, it replaces local states 
 for each distinct local step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache

@@ -3,8 +3,6 @@
 Positions are immutable: each operation returns another one, so going back and branching need no bookkeeping.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache

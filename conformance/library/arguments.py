@@ -1,7 +1,5 @@
 """Converts the arguments of the library's functions to what the engines take."""
 
-from __future__ import annotations
-
 import os
 import pathlib
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The subcommands of `kubeproof conform` as Python functions, for the test suite of a component."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """`kubeproof.failover` and `failover_time`: the commands about a user's control plane, as Python functions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any, Literal, overload

@@ -5,8 +5,6 @@ outcome (outcomes.py) instead of printing. Their signatures are public, and list
 imported when they are needed, as on the command line.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace

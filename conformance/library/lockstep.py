@@ -1,7 +1,5 @@
 """Takes the same steps in a specification and in a user's implementation, and shortens a run in which the two differ."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing

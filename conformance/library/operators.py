@@ -4,8 +4,6 @@ It converts its arguments to the options of a campaign, which runs the operator 
 result as an outcome. The campaign itself is in operators/.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ That keeps the internal types in run/results/details/ free to change. It prints 
 and a test can assert it. `require` does the same, and fails with the problems.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from html import escape
 from typing import Any, Self

@@ -1,7 +1,5 @@
 """`kubeproof.replay`, `bugs`, `compare` and `interaction`: the commands that repeat known runs, as Python functions."""
 
-from __future__ import annotations
-
 import os
 
 from kubeproof.conformance.commands.bugs.options import BugOptions

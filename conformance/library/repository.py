@@ -1,7 +1,5 @@
 """`kubeproof.verify` and `verify_design`: all checks of a repository's configuration, or those of one design."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.designs.job import make_jobs
 from kubeproof.conformance.commands.designs.options import DesignOptions
 from kubeproof.conformance.commands.table import present

@@ -5,8 +5,6 @@ allowed steps never shows a missing check. So the machine also tries steps that 
 the implementation has to check that guard itself.
 """
 
-from __future__ import annotations
-
 import os
 import warnings
 from collections import Counter

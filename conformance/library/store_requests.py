@@ -5,8 +5,6 @@ is sometimes true. The sets include edge cases and invalid values. A value is li
 Arguments are in the order of the fields in impl/store/requests.py.
 """
 
-from __future__ import annotations
-
 from hypothesis import strategies as st
 
 from kubeproof.impl.store.requests import (

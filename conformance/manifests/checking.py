@@ -7,8 +7,6 @@ kustomization, or a set of plain files. Each one is paired with its deployed ver
 applications, invalid input in one does not stop the others.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

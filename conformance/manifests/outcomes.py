@@ -7,8 +7,6 @@ These types are plain data with fixed names for pods and nodes, unlike the compa
 the reports from them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from typing import Literal, NamedTuple

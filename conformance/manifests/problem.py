@@ -5,8 +5,6 @@ worker processes need no access to the files. With `--from`, it also has the dep
 the new one (`Change`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

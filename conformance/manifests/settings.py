@@ -5,8 +5,6 @@ validates them by these annotations, and `checking` runs the check. `Accept` is 
 violations.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 import msgspec

@@ -8,8 +8,6 @@ invariant there are three cases:
 - `OTHERS`: they omit steps, or lose nothing. A result names the limits on which it rests (`results/caveats.py`).
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.invariants.kinds import OF_CLUSTER
 from kubeproof.conformance.systems.kubernetes.invariants.simplifications import Simplification
 

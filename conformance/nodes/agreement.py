@@ -16,8 +16,6 @@ These parts of the state are not compared either:
 - log lines, which `kubeproof interaction` compares instead.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ line of a custom program that speaks the node protocol. The last two are allowed
 start a program.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ A cause has no numbers, so it is the same in each run that has it. Together with
 a failure.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.run.text.english import shortened

@@ -4,8 +4,6 @@ The adapter's sources and the library's are copied to a workshop in the cache, s
 workshop keeps its place, so that compilers reuse their earlier work. A build is kept under the digest of both sources.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

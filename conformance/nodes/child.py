@@ -10,8 +10,6 @@ is observed as before, and that a repeated step has the same result.
 Each process that computes steps (explore/asking.py) starts a child of its own when it needs one.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ An adapter (node.py) knows only how to take one step of one node. This module ad
 datagrams, its faults, the budgets that limit how often each event happens, and the properties to check.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

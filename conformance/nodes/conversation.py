@@ -5,8 +5,6 @@ user's code, so every response is validated, and a mistake becomes a one-line er
 does the I/O underneath, and `child` decides which calls to make.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping, Sequence
 

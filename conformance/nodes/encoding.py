@@ -8,8 +8,6 @@ empty values are omitted. Enumerations are written as their names, and bytes as 
 changes are written as in etcd-io/raft's datadriven files: `v1 l2 r3`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any

@@ -5,8 +5,6 @@ a cache folder of its own, and checks its pinned digests. `Release.load` imports
 `sys.modules`. `programs` uses the same helpers to build the Go and Rust adapters.
 """
 
-from __future__ import annotations
-
 import importlib
 import re
 import subprocess

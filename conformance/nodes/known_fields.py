@@ -4,8 +4,6 @@ An adapter copies these values field by field. It would still compile with a che
 network or the disk, and the library would be blamed for the consequences. So such a checkout is refused.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -5,8 +5,6 @@ replaced, an acknowledged entry is never lost. So `after` compares the observati
 names of the violated properties in the new `Member`, where the invariants of properties.py find them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.nodes.node import RESTART, Answer, Observed, Role, State

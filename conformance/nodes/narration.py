@@ -4,8 +4,6 @@ A node's own state is opaque, so a step is told by its cause and by what it chan
 receives MsgVote (term 2) from member 3, becomes follower in term 2, and votes for member 3".
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable, Iterator
 from contextlib import suppress

@@ -8,8 +8,6 @@ States and messages are the implementation's own, and opaque here. They must be 
 contain nothing that cannot affect later steps. `observe` and `Sent` expose the few values that the properties need.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from enum import Enum
 from typing import NamedTuple, Protocol, runtime_checkable

@@ -10,8 +10,6 @@ difference is reached by a real run.
 The `type` of a message is compared only if it is one of etcd's names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple

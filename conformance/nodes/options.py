@@ -5,8 +5,6 @@ loss; some only the reference supports; the rest, such as `pre_vote`, configure 
 specific to one implementation under `node_options`, which `validate_node_options` validates.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Mapping
 from dataclasses import fields

@@ -5,8 +5,6 @@ protocol. If they differ, a `Difference` records the state before, the event, bo
 fields. All methods of `kubeproof compare` report in this form.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from msgspec import json

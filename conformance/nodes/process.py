@@ -5,8 +5,6 @@ are non-blocking, each response has a time and a size limit, and an error quotes
 watchdog kills the program when kubeproof exits for any reason, since a program that hangs would not notice.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

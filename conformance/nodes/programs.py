@@ -4,8 +4,6 @@ They ship as sources, with lock files that pin their dependencies, and `kubeproo
 A binary is cached under the digest of its sources, so that a changed adapter is never confused with an old build.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable

@@ -5,8 +5,6 @@ There are invariants, witnesses that a meaningful search must reach, and one rec
 also has have the same ids there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 

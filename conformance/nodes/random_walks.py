@@ -5,8 +5,6 @@ unlimited, and messages are lost or duplicated. Each member takes every step in 
 equal. The first difference is shrunk by delta debugging: events are removed from that member's history while it still occurs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace

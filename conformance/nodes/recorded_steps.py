@@ -5,8 +5,6 @@ each line: an event or message, and a digest of the state and messages that resu
 digests. They keep the files small, but do not say what differs; `kubeproof compare` does.
 """
 
-from __future__ import annotations
-
 import gzip
 import re
 import time

@@ -4,8 +4,6 @@
 compares that search with the one of systems/raft/model, which checks more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from functools import cached_property

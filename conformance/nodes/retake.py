@@ -5,8 +5,6 @@ that can produce paths that no real run has. So a counterexample is run again fr
 and without restoring anything. If there is no counterexample, a few random paths are replayed instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import ExitStack
 from random import Random

@@ -4,8 +4,6 @@ The explorer needs hashable values, whereas a third-party program may put any JS
 message body is canonical JSON text, which is embedded unchanged when the message is delivered.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from msgspec import Raw, json

@@ -5,8 +5,6 @@ inserted into the text at a position that the parser reports. The result is pars
 changed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -16,8 +16,6 @@ Nor have objects merely been served in another order if:
 - the values are constants such as `Ready` and `True`, or are not distinct.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -12,8 +12,6 @@ These times raise no doubt:
 - Those in a field of which one time has passed during the plan. A recurring schedule always has a next one.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator

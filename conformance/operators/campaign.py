@@ -13,8 +13,6 @@ A campaign has these phases:
 operator`, and conform/campaign.py for `kubeproof conform`. Passed tests are saved, so an interrupted campaign can resume.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

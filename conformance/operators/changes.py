@@ -6,8 +6,6 @@ CEL rules, and invents a text only for a field whose name says that it takes any
 `postpone_schedules` keeps cron schedules in the sample from firing during a test.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from math import inf

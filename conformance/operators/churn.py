@@ -5,8 +5,6 @@ reconciles, and each then writes again. `resync` gives objects new resourceVersi
 do. oracles.py reports what they write.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Sequence

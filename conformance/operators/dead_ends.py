@@ -1,7 +1,5 @@
 """Explains a fault-free run that cannot get through its plan: where the cause probably is, and what to change there."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -5,8 +5,6 @@ decision explains fails its test like a violated rule of Kubernetes. So does a g
 unless the design declares it as a hazard and a fault explains it. The checker is in designs/checker/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from pathlib import Path

@@ -8,8 +8,6 @@ writes. After an accepted exit, the operator is restarted, but a sixth exit viol
 an accepted failure to converge, or after a rejected step, and the result then says so.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ An operator that waits for a certificate, or whose every request is rejected, wi
 operator acts on the steps, none of its requests keeps failing, no condition stays failed, and deletions finish.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -13,8 +13,6 @@ These cases leave the result unknown:
 - The operator does not really work even without a fault (health.py).
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

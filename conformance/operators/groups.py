@@ -6,8 +6,6 @@ words, a timeline of the writes around it, a diff against the fault-free state, 
 result.py calls both.
 """
 
-from __future__ import annotations
-
 import difflib
 from collections.abc import Container, Iterable, Iterator, Sequence
 from heapq import merge

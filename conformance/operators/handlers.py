@@ -8,8 +8,6 @@ The log has no success for an indexer, for a daemon that still runs, or with `--
 due and has logged none. If kopf does not say when that is due, it is over if the operator has since worked on the object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 

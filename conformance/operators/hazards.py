@@ -4,8 +4,6 @@ For example, Kubernetes does not fence a former leader, so its late writes can d
 such as `former-leader` or `stale-cache`, and so do the hazards of releases (conform/known_flaws/hazards).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Literal, NamedTuple, get_args
 

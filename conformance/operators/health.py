@@ -12,8 +12,6 @@ persists if it recurs in the log until a step ends, ends most steps in which the
 An operator that reports no problem, and requeues for ever, cannot be told from one that resyncs. Only an `assert` can do that.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

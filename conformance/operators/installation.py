@@ -7,8 +7,6 @@ The objects of these manifests are added to the setup, except Helm's tests and t
 created, and missing kinds are defined without a schema.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

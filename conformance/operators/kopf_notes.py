@@ -4,8 +4,6 @@ kopf writes them whatever a handler does: the last handled configuration, and th
 may choose their prefix, or move them into the status (kopf/_cogs/configs/progress.py, diffbase.py and conventions.py).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

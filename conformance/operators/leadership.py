@@ -30,8 +30,6 @@ with the operator's version. The test cannot tell a reversal from a passing stat
 its start and the older one ends.
 """
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Container, Iterator, Sequence
 from functools import partial

@@ -21,8 +21,6 @@ If a slow timer fires in a control run, the states before and after the timer ar
 from the previous step is still a violation, unless the timer writes that object.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence

@@ -8,8 +8,6 @@ follows for the other tests, and each of them is replayed. A standby may only be
 wrong, a replay stands only for the tests with the same kind of fault.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ its faults, and docs/generated/harness-limits.md is generated from these lists. 
 with their reasons. conform/limits.py has the limits of the other harnesses.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.operators import appointments, campaign, evidence, leadership, learning, ledger, reconciles

@@ -14,8 +14,6 @@ Outside a status, a masked field must change in the same steps as it does withou
 the order of the controllers, there is a violation even without a fault.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections import Counter

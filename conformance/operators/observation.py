@@ -7,8 +7,6 @@ and lists the values that the operator has overwritten.
 reference.py learns from the observations of fault-free runs, and oracles.py checks those of tests.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import NamedTuple

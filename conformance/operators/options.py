@@ -4,8 +4,6 @@
 for example on a timer.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

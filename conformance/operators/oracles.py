@@ -24,8 +24,6 @@ In a test of an upgrade, states are compared only from the upgrade on. Invariant
 and deletions cover the whole test.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

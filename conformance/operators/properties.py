@@ -8,8 +8,6 @@ An id may end in the kinds of fault under which its effect is accepted: `same_st
 spelled `down.reject`. Without kinds, it is accepted under every fault.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from hashlib import sha256

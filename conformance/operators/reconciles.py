@@ -13,8 +13,6 @@ A terminal error is never retried, and kube-rs has no default delay, so only the
 conflicts that persist, and handlers.py the failures under kopf.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from math import inf

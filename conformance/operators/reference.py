@@ -5,8 +5,6 @@ names and values are random. learning.py builds it, and oracles.py compares each
 implementation in impl/.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -6,8 +6,6 @@ result also states exactly what was covered, masked and accepted.
 `kubeproof conform` shares `run_campaign`.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections import Counter

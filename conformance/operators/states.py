@@ -8,8 +8,6 @@ object. The bookkeeping of built-in controllers is omitted, and so is the order 
 This handles the variation that is known in advance. masks.py learns the rest from the operator's runs.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

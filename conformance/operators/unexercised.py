@@ -4,8 +4,6 @@ They are no gaps, since `holds` speaks only of the plan's steps. But a first pla
 say which step would test more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.harness.record import Record

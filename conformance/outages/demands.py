@@ -4,8 +4,6 @@ A row has a cell for every limit, but the loss of a worker says nothing about AP
 failure hits a process on which that outage depends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from math import inf
 

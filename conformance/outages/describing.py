@@ -1,7 +1,5 @@
 """Shows what was understood of a cluster: as a file that `kubeproof failover` takes, and as the data of the report's drawing."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -8,8 +8,6 @@ and the Deployment keeps the old leader until a new pod is ready. kubeproof warn
 violates `rollout-completes`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from math import ceil, inf
 from statistics import median

@@ -1,7 +1,5 @@
 """The reasons for which a limit or an invariant may not hold in one failure, as parts of an account and of a result."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

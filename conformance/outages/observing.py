@@ -12,8 +12,6 @@ time is the longest wait of that client. A nearly idle cluster can do better, be
 of another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 

@@ -4,8 +4,6 @@ A limit holds if its bound is within it. It is violated if the count says that a
 it. Between the longest simulated time and the bound, it is unknown. advice/severity.py says when an excess is only a hazard.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace

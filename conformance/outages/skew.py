@@ -12,8 +12,6 @@ If a version is `unknown`, the other versions are still compared, but the check 
 exists before any failure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

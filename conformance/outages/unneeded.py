@@ -1,7 +1,5 @@
 """Warns of the entries of `accept` that no failure has needed, since each would hide its outage if that came back."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec

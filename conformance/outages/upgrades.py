@@ -1,7 +1,5 @@
 """Follows the versions of a cluster through the steps of a schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from math import inf

@@ -3,8 +3,6 @@
 Each gets a result of its own. The prover starts an attempt, and the work on a user's file adds runs that refute it, or gaps.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import dataclass, field, replace
 

@@ -3,8 +3,6 @@
 prove.py adds the obligations of these links to each property, so that a broken layer below is never `holds` above.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

@@ -9,8 +9,6 @@ with the counterexample to induction.
 tested: if a short search refutes what was proven, the prover has a bug, and the command ends with an internal error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace

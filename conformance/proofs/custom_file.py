@@ -5,8 +5,6 @@ the line of its declaration. Importing runs the user's code. So only the command
 and never a file of data.
 """
 
-from __future__ import annotations
-
 import ast
 import signal
 import sys

@@ -5,8 +5,6 @@ variables, the axioms, each action with its guards and updates, and the formulas
 the site use the same helpers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.proofs.chain import (

@@ -14,8 +14,6 @@ A part of a property or goal cannot matter, and makes the result unknown, in the
   deleted" needs users who create Secrets.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator
 

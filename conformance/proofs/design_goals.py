@@ -3,8 +3,6 @@
 A goal holds only if the design also stops writing, since the proof is about the stores in which it has stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.proofs.attempt import Attempt

@@ -4,8 +4,6 @@ A counterexample is no reason to pass, since another one may need no fault. So t
 its faults (models/typed_store/promptness.py), and a counterexample of that design fails the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 
 from msgspec import UNSET

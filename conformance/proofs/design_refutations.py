@@ -1,7 +1,5 @@
 """Tells which properties and goals of a design Z3 refutes, so that an exploration can say when its bounds miss that."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.conformance.proofs.limits import apply_limits

@@ -1,7 +1,5 @@
 """What the results for the properties and for the goals of a design share: their places, runs and assumptions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from kubeproof.conformance.proofs.attempt import Attempt

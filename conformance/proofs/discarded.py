@@ -5,8 +5,6 @@ its value, so a weaker property would silently be proven. The source does not sa
 user's files are compiled with a check around each value that is dropped, and the check looks at the value itself.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from itertools import pairwise

@@ -4,8 +4,6 @@ Such a file is proven again with ever larger budgets, after every input has had 
 only if it decides more, so those of a file that stays `unknown` do not depend on how many rounds the machine has managed.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -8,8 +8,6 @@ Only what has succeeded is kept, so a counterexample is always fresh. A user's s
 It has no sound key, and is never kept. `--mutants` and `--update-hints` use no kept proofs either.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Connects a command's limits of time and memory to the provers and searches of models/, which import nothing of ours."""
 
-from __future__ import annotations
-
 from contextlib import AbstractContextManager
 from typing import NoReturn
 

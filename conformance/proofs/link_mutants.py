@@ -4,8 +4,6 @@ A link that stores a field less, or proves a guard less, has fewer obligations, 
 be noticed, and leave the properties above the link `unknown`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import copy
 from dataclasses import replace

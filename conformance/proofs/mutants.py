@@ -9,8 +9,6 @@ In a user's file it is only counted, since many exempt a case that no protocol h
 models/harmless.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

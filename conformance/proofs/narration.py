@@ -9,8 +9,6 @@ event is `initially`, and each further event is an action with its arguments. Ev
 specification's variables and constants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Any

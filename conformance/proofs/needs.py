@@ -1,7 +1,5 @@
 """Finds out whether the proven claims of a user's file need their unmet hypotheses. That never changes a verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 

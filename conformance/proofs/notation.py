@@ -3,8 +3,6 @@
 The legend explains only what a specification uses, so a small one has a short legend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count
 

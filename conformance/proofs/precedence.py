@@ -4,8 +4,6 @@ Formulas use `>>` for "implies". A logician reads `a & b >> c` as `(a & b) >> c`
 another property would silently be proven. The built formula no longer has its parentheses, so the source is inspected.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

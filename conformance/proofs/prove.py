@@ -8,8 +8,6 @@ obligation that it depends on is proven.
 proof has used, and only make the solver faster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

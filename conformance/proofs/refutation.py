@@ -4,8 +4,6 @@ A failed obligation starts in any state in which the invariants hold, which need
 proof uses it. So a property is violated only by a run from an initial state. custom.py searches longer, for a user's file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The releases of Kubernetes and etcd for which `kubeproof prove` reports. They decide only which hypotheses count as met."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The Run has the first state and the arguments of each step (narration.py). The e
 enabled and lead to the recorded state, and the run must still violate its property.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction

@@ -4,8 +4,6 @@ A proof is only as sound as its solver. cvc5 gets each obligation as SMT-LIB tex
 translation of the formulas. It is an optional dependency, and imported only when it is used.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from math import ceil
 

@@ -5,8 +5,6 @@ model-checked independently with TLC. The translation is in models/logic/tla; th
 shipped or a user's, and writes the files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from importlib import import_module

@@ -4,8 +4,6 @@ Such a function is valid Python, but no part of the specification, so the proof 
 It differs from a helper function in that nothing refers to it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

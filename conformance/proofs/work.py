@@ -5,8 +5,6 @@ since a specification in which nothing can happen satisfies every invariant: eac
 liveness must be satisfiable, and each declared example run (a witness) must exist. prove.py turns the outcomes into results.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

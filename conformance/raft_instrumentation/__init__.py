@@ -5,8 +5,6 @@ tells `kubeproof recorder` which files to copy, and which instructions to print.
 runs it with the recorder under faults (benchmarks/fault_runs.py).
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ cannot be written to its end, leaves the previous one intact. Writes are unbuffe
 line up to that point.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -9,8 +9,6 @@ A mapping may leave parts of a state unknown, and bounds may cut a run short. So
 (explore/fair_graph.py): `holds` requires that no run can possibly miss the goal, and `violated` that one certainly does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Any, NamedTuple

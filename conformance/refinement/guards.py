@@ -13,8 +13,6 @@ ends with the guards that are not counted at all, since no step can be rejected 
 history variable, which exists only for the proofs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ the knowledge of its component alone, once for all global states: everything els
 its values (three-valued logic). tests/conformance/refinement/locality.py checks that a specification meets this condition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass, field

@@ -7,8 +7,6 @@ three-valued (`Truth`).
 Edges are classified, too: an edge is *calm* if the assumptions of a theorem allow it to recur forever, which excludes faults.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cache

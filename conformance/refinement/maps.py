@@ -5,8 +5,6 @@ message is the action `grant_vote`. Each system defines its `RefinementMap`s, an
 exploration, a mapping returns a `Reading`, whose translated steps judge.py checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -6,8 +6,6 @@ Together the two translate each state once, and return one object for equal resu
 identity.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Protocol
 

@@ -4,8 +4,6 @@ Nothing outside of this *scope* can affect whether the actions are allowed. So t
 step to it, and caches one verdict for all steps that are equal there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

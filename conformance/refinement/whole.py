@@ -5,8 +5,6 @@ are found by a small search. Each step of the model must leave the mapped state 
 each reachable state of the model maps to a reachable state of the specification, and so satisfies its invariants.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field

@@ -11,8 +11,6 @@ Nothing here decides a verdict, or knows a command: what is special to one is in
 - page.py fills the Jinja templates of `--report`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from importlib.util import find_spec
 from typing import BinaryIO

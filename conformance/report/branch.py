@@ -5,8 +5,6 @@ request to its commit. A drawing that is pasted into a bug report has no tooltip
 captions. conformance/sweep/story.py says which arguments the events have. Older Runs lack some, and get a poorer drawing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import msgspec

@@ -4,8 +4,6 @@ A presenter returns it. The terminal, `--json`, the page, SARIF, annotations, th
 and add no fact of their own. Its texts have no label, indentation, numbering or final full stop, and are not escaped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 
 from msgspec import Struct, structs

@@ -4,8 +4,6 @@ ITF is a sequence of states, for the tools of Apalache and Quint. ShiViz draws a
 are computed here from the trace's messages. To add a format, write a function that yields its lines, and list it in FORMATS.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Draws the features of an implementation, and how its differences compare with the accepted ones."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.report.diagnosis import Diagnosis, Note, Problem, Table, make_table

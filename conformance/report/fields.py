@@ -3,8 +3,6 @@
 Each function returns nothing, or an empty value, if the kind lacks the field or the result has not set it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import UNSET

@@ -4,8 +4,6 @@ Usually that is the verdict. But a search can hold although it has reached a haz
 has occurred again. The exit code and the JSON keep the verdict.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from enum import Enum

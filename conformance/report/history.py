@@ -5,8 +5,6 @@ finds the periods in which an actor was leader, candidate, paused or down. Of a 
 violation. `kubeproof show`, `export` and the HTML page all start from this History.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A plain string is wrapped at words. A Line knows its own layout, as a table or a
 as they are, so no formatter needs to know about terminals.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 

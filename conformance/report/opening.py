@@ -1,7 +1,5 @@
 """The parts of the opening sentences that the presenters of several commands share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import structs

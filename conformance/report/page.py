@@ -5,8 +5,6 @@ of all results (diagnosis.html). Then each gets a section for its pictures, the 
 extend section.html with the parts in blocks.html.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from functools import cache

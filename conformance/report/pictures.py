@@ -8,8 +8,6 @@ Writing a report never runs code that a stored trace names. So the report of a t
 `UNKNOWN` unless you give `--model FILE.py`, and that of a trace from `explore --node COMMAND` is always `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterable, Mapping, Sequence, Sized
 from typing import NamedTuple

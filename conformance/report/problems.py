@@ -1,7 +1,5 @@
 """Makes the parts of a Diagnosis from the fields that all kinds of result share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem

@@ -4,8 +4,6 @@ Their bodies fill screens, so only the kind and the name of an object are told. 
 it, so any argument may be missing or of another type.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.run.run import Event

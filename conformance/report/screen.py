@@ -13,8 +13,6 @@ The first block of a pass says how much was checked, after `extent:`. If it is t
 All text is escaped here, since an input may contain terminal sequences.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -5,8 +5,6 @@ bands for the periods in which it is leader, paused, active without the Lease, o
 server. Reads, and successful writes that change nothing, are omitted.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence

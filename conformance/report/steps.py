@@ -1,7 +1,5 @@
 """Shortens the steps of a counterexample, in which a clock may tick many times in a row."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import groupby
 

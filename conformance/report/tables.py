@@ -4,8 +4,6 @@ In a pipe each row is one line, so that grep works. In a terminal the heads and 
 Columns that still do not fit move to a second table, or in a list without heads, below their row.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import accumulate, zip_longest

@@ -3,8 +3,6 @@
 Compiling them takes longer than a small check. Jinja compiles a template again when its source or Python's version changes.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ The events of a Run repeat the whole state of their actor, which makes the file 
 changed since that actor's previous event are printed. An event that has a description in words is printed as that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Tells all results of a command as one: their Diagnosis, whether they fail, and the time that they took."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 

@@ -4,8 +4,6 @@ Only its path tells whether a value is confidential, so a line is quoted only if
 quoted. A pipe cannot be read again, and has no lines here.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

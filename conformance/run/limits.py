@@ -5,8 +5,6 @@ Limits are cooperative: engines call `Limits.check` in their inner loops. So a s
 The number of processors respects a container's CPU quota, which `os.process_cpu_count` ignores.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import sys

@@ -5,8 +5,6 @@ JSON Lines: a header, and then one line per event. The envelope is the same for 
 its own actions, arguments, messages and states on top of it, as raft_events.py does.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import Annotated, Any, Literal, Protocol

@@ -5,8 +5,6 @@ scenario takes is proven correct, but was never compared with any code. A fault 
 makes the proofs cover more runs.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

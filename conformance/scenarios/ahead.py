@@ -4,8 +4,6 @@ A command such as `kubeproof verify` prints one line for each scenario or file (
 ahead of that output, and `Ahead` keeps their results until they are requested, much like a dictionary of futures.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from itertools import groupby
 

@@ -1,7 +1,5 @@
 """Gives each hazard that a search of a failover has reached its answer, from the states and edges that the search has kept."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cached_property, partial

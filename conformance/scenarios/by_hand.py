@@ -6,8 +6,6 @@ explore/plain.py: `0.3.12`. A counterexample may have a step that only the searc
 two things at once. Its number is that of this model, and has the prefix `s`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence

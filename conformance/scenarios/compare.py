@@ -7,8 +7,6 @@ The other implementation runs as a child process, a *node* (conformance/nodes). 
 - `compare_at_random` follows random paths beyond the scenario's bounds.
 """
 
-from __future__ import annotations
-
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence

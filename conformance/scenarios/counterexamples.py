@@ -4,8 +4,6 @@ Most models have no trace checker, so the Run is replayed. The verdict of `kubep
 this one is about the system: `violated` if the violation occurs again. What a file merely claims is never a finding.
 """
 
-from __future__ import annotations
-
 from shlex import quote
 
 from msgspec import structs

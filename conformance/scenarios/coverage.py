@@ -5,8 +5,6 @@ result (explore.py) lists each bound that has cut off steps, and each property t
 nothing happen, or a mere default has cut off steps, the verdict is `unknown`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.conformance.explore.explorer import DEADLOCK, Exploration

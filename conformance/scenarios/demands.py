@@ -4,8 +4,6 @@ A budget is used if a step has taken from it. A setting that turns something on 
 without it. Other sizes, such as the number of members or of messages in flight, shape or bound every search.
 """
 
-from __future__ import annotations
-
 import dis
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

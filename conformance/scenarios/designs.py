@@ -4,8 +4,6 @@ Unlike the search of another scenario, this one goes on after a violation, since
 each property, and whether its violation needs a fault. designs/exploration has the model.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 

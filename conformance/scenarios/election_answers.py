@@ -1,7 +1,5 @@
 """Gives each hazard of a coordinated election its causes and its end, from the edges that its search has kept."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 

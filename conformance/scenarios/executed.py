@@ -3,8 +3,6 @@
 It takes the steps again under `sys.settrace`, so a search costs nothing for it, and impl/ needs no instrumentation.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

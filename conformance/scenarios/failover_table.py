@@ -7,8 +7,6 @@ not rule out. This module selects the cells and explores one at a time; the comm
 With pairs, each row also has a cell for every two faults. The cells of a row share what they have memoized.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations_with_replacement

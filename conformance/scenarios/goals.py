@@ -6,8 +6,6 @@ larger ones by the compiled search, and beyond STATES_MAX the goals are reported
 same check on a single path.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.explore.distributed.search import DistributedExploration

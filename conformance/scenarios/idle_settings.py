@@ -4,8 +4,6 @@ The result would claim it all the same, as in "at most 1 change of replicas". Th
 Runs have them. A size of the cluster is never refused: what holds for any size is true of the one that the user has named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 

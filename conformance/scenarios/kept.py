@@ -3,8 +3,6 @@
 Runs lie in temporary folders, or below `--out`. So an entry has their text, and each hit writes them into new folders.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Mapping
 from dataclasses import replace

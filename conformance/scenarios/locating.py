@@ -4,8 +4,6 @@ It takes only the counterexample again, under a tracer (executed.py), and ranks 
 check knows the rejected steps, but no path to them, so a second search finds the shortest one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@
 library is a hazard, and fails nothing.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Collection

@@ -4,8 +4,6 @@ A library with scenarios of its own gets those. Any other node gets each quick s
 Every search has a budget of steps of the node, since those take nearly all of its time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any

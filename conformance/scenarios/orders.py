@@ -5,8 +5,6 @@ search then takes only the ordinary steps (`failover_model/checks/overtaking.py`
 in turn is the only one that may be slow, so that the result blames no other.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress

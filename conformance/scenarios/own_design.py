@@ -3,8 +3,6 @@
 Its system is the reference's controller that the design names. A Run contains the samples, so it needs only the design's file.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace

@@ -4,8 +4,6 @@
 budgets, and report that the model holds. own_system.py turns the first problem found here into an error message.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 

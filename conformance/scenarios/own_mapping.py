@@ -7,8 +7,6 @@ refinement/whole.py.
 Such a file is a program, so only the command line and the configuration can name it, not a scenario file.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout

@@ -5,8 +5,6 @@ a state that compares by identity, would therefore give a wrong verdict without 
 and reports them with the component and the event. own_fields.py checks the rest of the model.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import contextmanager

@@ -7,8 +7,6 @@ The validation in scenario.py raises InvalidInput with the path of a field, such
 `locate_errors` then adds the file and the line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

@@ -6,8 +6,6 @@ and is a text instead (by_hand.py). The events after the header describe the ste
 terminal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import islice
 from string import Template

@@ -5,8 +5,6 @@ refinement/judge.py check it. The result has the rejected steps, and counts how 
 taken.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Set
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A script was not written for the design. So a pass counts only if the script tak
 test. designs/exploration/scripts.py does the checking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple

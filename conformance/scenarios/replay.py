@@ -8,8 +8,6 @@ saved by hand need not violate one, unless it did when it was saved, and its res
 A recording of live clients and servers cannot be repeated. Its requests are replayed on the model, as `kubeproof check` does.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -5,8 +5,6 @@ enough for that: a model without events of its own records states and messages a
 may word differently. `adopt_wording` hides such changes from the comparison.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -10,8 +10,6 @@ may *pin* its number of states, so that any change of behaviour is noticed. One 
 the reference, and has a *control*: the same scenario without the bug, which must hold.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace

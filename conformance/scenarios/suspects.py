@@ -8,8 +8,6 @@ This is a heuristic, and no verdict depends on it. A line counts for more
 - if it belongs to the component that has sent the request, and not to the API server that has only obeyed.
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 from collections import Counter, defaultdict

@@ -3,8 +3,6 @@
 The Run of a hazard or a violation is the story of one branch. Its header has the scenario and the fault, which determine it.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ The scenario is explored twice. With the bug, the expected property must be viol
 must hold, which shows that the bug is the cause.
 """
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from pathlib import Path

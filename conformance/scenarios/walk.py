@@ -4,8 +4,6 @@ explore/walks.py takes the walks, and this module turns their outcome into a res
 saved like any counterexample. Finding none proves nothing, so the verdict is never `holds`.
 """
 
-from __future__ import annotations
-
 import time
 
 import msgspec

@@ -6,8 +6,6 @@ stores just that. A workload that already exists in the cluster keeps its UID, s
 instead of a second installation.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Finds the field of a workload for which a filter of the scheduler rejects its pod."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any

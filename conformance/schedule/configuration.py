@@ -5,8 +5,6 @@ scheduler's `Plugin`, so that users can try out a filter or a score without buil
 reported as invalid input.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the files and plugins of `kubeproof schedule` that have had no part in its decisions."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kubeproof.conformance.run.results.decision import Account

@@ -14,8 +14,6 @@ A new PVC gets the default StorageClass. If that class has the binding mode `Imm
 kubeproof cannot predict, so the result is `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ its controllers (`installation`). The verdict is `violated` if a pod fits nowher
 with each node's scores or reason for rejection, and warns if the dump lacks kinds on which that decision depends.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -4,8 +4,6 @@ This is how `kubeproof serve -- COMMAND` and Python tests get a temporary cluste
 requests, and gets its URL and kubeconfig. A failure of the server is raised in the caller's thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from contextlib import contextmanager

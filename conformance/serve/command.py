@@ -6,8 +6,6 @@ killed, so that none of its processes is left behind.
 After a signal the trace is not checked, and the exit code is 128 plus the signal's number.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

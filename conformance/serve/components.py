@@ -5,8 +5,6 @@ They make it a whole cluster, in which a Deployment gets running pods. `assemble
 handler directly, without HTTP, and yield in between so that external clients are served.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial

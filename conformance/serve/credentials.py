@@ -4,8 +4,6 @@ The certificate is its own authority, so the kubeconfig simply embeds it, along 
 readable only by its owner, and starts with a marker, so that a kubeconfig from another source is never overwritten.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta

@@ -5,8 +5,6 @@ server. A webhook configuration can also name any URL, so calls are restricted t
 allows. webhook_client.py enforces both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from ipaddress import IPv4Network, IPv6Network, ip_address, ip_network
 from typing import NamedTuple

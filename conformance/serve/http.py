@@ -4,8 +4,6 @@ They enforce its limit on the size of a body, encode a response as JSON, YAML, t
 into `Warning` headers.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Awaitable, Callable, MutableMapping
 from typing import Any

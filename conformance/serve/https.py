@@ -5,8 +5,6 @@ server, and its failure ends the server. A signal is a normal exit. And shutdown
 promptly, instead of waiting for their clients.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -5,8 +5,6 @@ write is acknowledged. At startup the log is replayed, a torn last line is dropp
 commit. A lock on the folder keeps a second server out.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

@@ -6,8 +6,6 @@ before their users, and webhook configurations last. A rejection is reported wit
 Validation is strict, and the subfolders of a folder are not read.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 

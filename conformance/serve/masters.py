@@ -5,8 +5,6 @@ own HTTPS port and kubeconfig context, so a client can experience one API server
 between asyncio requests and the callbacks of the simulation.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import tempfile

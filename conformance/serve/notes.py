@@ -5,8 +5,6 @@ the cluster. So `note` drops a line that cannot be written immediately, and `LOG
 way.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import select

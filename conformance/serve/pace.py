@@ -4,8 +4,6 @@ A simulated cluster normally jumps from event to event. For `kubeproof serve`, `
 or a client acts. If the simulation falls behind, it catches up in short slices, and serves requests in between.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -5,8 +5,6 @@ of a pod may have to pass a user's admission webhook, and blocking on it would s
 generator instead, and resumes it when the response is there. The other components keep running.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 

@@ -5,8 +5,6 @@ after the API server has authorized and validated the request. It checks the con
 `tailLines` and `follow`, and reports errors in the kubelet's words.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 Creating the kubeconfig or the trace with a strict mode is not enough, because the file may already exist with a wider one.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -3,8 +3,6 @@
 Python's defaults do not suit `kubeproof serve`, which holds a connection for every watch and millions of long-lived objects.
 """
 
-from __future__ import annotations
-
 import resource
 from contextlib import suppress
 

@@ -6,8 +6,6 @@
 - It also has `abort`, which resets the connection, and `lost`, a future that is done when that has closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any, cast

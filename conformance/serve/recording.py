@@ -5,8 +5,6 @@ can replay the requests and must get the same responses (recorded_responses/apis
 file.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 

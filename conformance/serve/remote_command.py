@@ -5,8 +5,6 @@ upgraded. That allows a very small implementation: it writes one frame for each 
 discards whatever the client sends.
 """
 
-from __future__ import annotations
-
 import asyncio
 import struct
 import zlib

@@ -5,8 +5,6 @@ another server are never recorded. After a failed write the file accepts no more
 like a wrong one.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

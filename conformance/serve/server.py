@@ -5,8 +5,6 @@ components, applies the manifests of `--apply`, and lets the cluster converge. O
 report that it is ready.
 """
 
-from __future__ import annotations
-
 import asyncio
 import tempfile
 import time

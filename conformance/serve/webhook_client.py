@@ -8,8 +8,6 @@ Anyone who may create a webhook configuration chooses the URL, so the client con
 goes for each redirect.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -6,8 +6,6 @@ unfragmented messages and responds to pings. The client's messages are discarded
 wsproto would add 20 ms to the start of the server. It replaces only 16 lines here, and loading it on demand takes as many.
 """
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64encode
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ Most of the cost is idle time. So a single fault has no fixed duration: it ends 
 idle. The steps of a user's story have their own times.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Collection, Iterator, Sequence

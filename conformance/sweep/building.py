@@ -1,7 +1,5 @@
 """Builds the cluster of a sweep: a fast one for a built-in workload, or the one that a user's files describe."""
 
-from __future__ import annotations
-
 from datetime import UTC
 from functools import partial
 

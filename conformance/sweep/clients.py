@@ -1,7 +1,5 @@
 """Users who reach the API through the endpoint, and keep their connection as client-go does."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The kinds of fault of a sweep, and how one is injected."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Sequence
 from functools import partial
 from typing import NamedTuple

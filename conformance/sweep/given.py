@@ -3,8 +3,6 @@
 It is plain data in the header of a Run, so a branch can be replayed without the files. Its objects have no secrets.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from msgspec import Struct

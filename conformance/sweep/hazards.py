@@ -4,8 +4,6 @@ The rules of a simulation accept these states, since Kubernetes allows them. The
 the two engines check each other.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Evaluates a user's invariants on what etcd has committed. Unlike the state of a search, that has every field."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 

@@ -16,8 +16,6 @@ A schedule is shorter than the time between two renewals of a Lease. So it goes 
 The heartbeats of an idle Raft repeat without changing anything, and make no moment. A smaller sweep ignores further messages.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Notes what the clients and the administrators of a cluster would notice of a branch."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial

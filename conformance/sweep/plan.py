@@ -1,7 +1,5 @@
 """The parameters of a sweep, which determine each of its branches."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

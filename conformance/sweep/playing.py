@@ -1,7 +1,5 @@
 """Plays a user's story on the cluster of a branch. Each verb means what it does in the table of outages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ their moments, so it never has to go back. Only counts and the shortest branch o
 with the number of branches. The first violation ends the sweep.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Collection, Sequence

@@ -10,8 +10,6 @@ event can have these `args`, from which report/branch.py draws a lane for each p
 - `delays`: the periods in which a fault makes a collection late.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 from typing import Any, NamedTuple

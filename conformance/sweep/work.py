@@ -1,7 +1,5 @@
 """The user of a sweep of files: creates the objects, changes one workload, and knows when that work is finished."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Generator, Iterator
 from datetime import UTC
 from functools import partial

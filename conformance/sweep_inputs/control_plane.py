@@ -1,7 +1,5 @@
 """Translates a user's control plane into that of a sweep, and names what the latter cannot imitate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

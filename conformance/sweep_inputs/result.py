@@ -1,7 +1,5 @@
 """Makes a sweep of each change of each workload in a user's files, and runs them for one result."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Translates the stories of a description into the steps that a sweep plays."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 from typing import NamedTuple, cast

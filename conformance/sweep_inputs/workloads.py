@@ -1,7 +1,5 @@
 """Prepares a user's objects for a sweep, and chooses what happens to each workload, as the search does."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Checks logs against a specification, and reports what a run had to assume, or why no run explains them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from contextlib import suppress

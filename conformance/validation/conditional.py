@@ -3,8 +3,6 @@
 A property that assumes the hypothesis says nothing from that step on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

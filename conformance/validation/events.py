@@ -4,8 +4,6 @@ Values are written as in JSON (docs/checking-against-specifications.md). So a re
 specification, and whatever it produces can also be saved as a file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 from typing import Any, NamedTuple

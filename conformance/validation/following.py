@@ -5,8 +5,6 @@ nor its elements in advance, and a step costs a few microseconds. It evaluates e
 keeps only the symbols on which the guards depend, since the proven properties follow from the guards.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, NoReturn
 

@@ -1,7 +1,5 @@
 """Chooses the finite instance of a specification that a simulation or a state machine runs: its elements and constants."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from fractions import Fraction

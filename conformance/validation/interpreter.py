@@ -1,7 +1,5 @@
 """Executes a specification step by step over given elements, for those who generate runs instead of checking one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import filterfalse, islice
 from operator import itemgetter

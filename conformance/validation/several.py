@@ -1,7 +1,5 @@
 """Sums up the checks of one trace against several specifications, for `kubeproof check --spec all`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

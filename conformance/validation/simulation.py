@@ -4,8 +4,6 @@ Each step first draws one of the enabled actions, and then its arguments, so tha
 the others. The properties are evaluated after each step. The seed decides every choice, also that of the initial state.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Each log is a run of its own. Their results and the gaps of the reader add up to one account.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

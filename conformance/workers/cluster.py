@@ -10,8 +10,6 @@ result.
 A time limit counts from the start of each task. If a worker is lost, its task is retried once, and is `unknown` if that fails.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 import shutil

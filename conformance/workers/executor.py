@@ -5,8 +5,6 @@ decide whether that happens here, in forked processes (processes.py) or on a ray
 not depend on that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 

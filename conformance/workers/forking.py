@@ -4,8 +4,6 @@ The kernel copies only the pages that the function touches, which is much cheape
 process of multiprocessing, such a copy can be made in a worker.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 from collections.abc import Callable

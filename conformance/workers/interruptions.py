@@ -1,7 +1,5 @@
 """Turns what interrupts a check into a gap, so that the findings until then still count."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
 from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.workers.executor import WorkerLost

@@ -4,8 +4,6 @@ It uses a second core for work that cannot be split into independent tasks, such
 in batches, of which only one is in flight, so a slow consumer holds back the producer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, Protocol

@@ -5,8 +5,6 @@ only its own task is lost. Forked processes (processes.py) and actors of a ray c
 and differ only in how they are started and awaited.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Iterator
 from itertools import count, islice

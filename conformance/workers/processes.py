@@ -5,8 +5,6 @@ They exit with the parent, and one that is killed is reported with the reason. `
 with a bounded backlog.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from contextlib import suppress

@@ -5,8 +5,6 @@ arguments of further calls. So large results go from worker to worker without pa
 implements this with ray, and `InThisProcess` with plain objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 

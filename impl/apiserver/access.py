@@ -1,7 +1,5 @@
 """How a server decides who sends a request, and what they may do."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """IP addresses and ranges of them, as fields of objects have them (apimachinery, pkg/util/validation/ip.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network

@@ -1,7 +1,5 @@
 """An API server on a store of its own, where everything is answered at once."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """Amounts of resources by their names, and what a whole pod requests (apiserver, pkg/quota/v1; component-helpers, resource)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.apiserver.quantities import Quantity, parse

@@ -1,7 +1,5 @@
 """Authentication: who sends a request (apiserver, pkg/endpoints/filters/authentication.go)."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Reads the bodies of requests: an object of the kind that the address names."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 

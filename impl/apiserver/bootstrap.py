@@ -1,7 +1,5 @@
 """The start of an API server: it creates the first objects, if they are missing, and frees what a crash has left reserved."""
 
-from __future__ import annotations
-
 import json
 
 from kubeproof.impl.apiserver.admission.service_addresses import repair

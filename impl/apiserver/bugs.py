@@ -3,8 +3,6 @@
 References: k/k#N are issues or pull requests of kubernetes/kubernetes, KEP-N are its enhancement proposals.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of, switch_on_released

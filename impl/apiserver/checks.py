@@ -1,7 +1,5 @@
 """Rules of single fields, which the validation of many kinds consists of (apimachinery, pkg/util/validation)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Context of a request besides the store: time, randomness, and its options."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from random import Random
 

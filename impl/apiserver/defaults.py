@@ -1,7 +1,5 @@
 """Fills in the fields that a client has left out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.strategy import Object

@@ -1,7 +1,5 @@
 """Options of a deletion (DeleteOptions in apimachinery, pkg/apis/meta/v1)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Finalizers and a grace period keep an object: it is marked with the time of its 
 another deletion with a grace period of 0.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.apiserver import metadata, storage

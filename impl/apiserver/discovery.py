@@ -3,8 +3,6 @@
 Old clients read a document for each version of each group; newer ones read everything at once ("aggregated").
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """Errors as a Kubernetes API server answers them: a Status with reason, details and causes (apimachinery, pkg/api/errors)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any, NamedTuple

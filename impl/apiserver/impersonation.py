@@ -1,7 +1,5 @@
 """Impersonation: a user acts as another one (apiserver, pkg/endpoints/filters/impersonation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from urllib.parse import unquote
 

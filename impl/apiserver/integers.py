@@ -1,7 +1,5 @@
 """Reads the numbers in annotations and labels, as Go's strconv does. A user can put any text there."""
 
-from __future__ import annotations
-
 import re
 
 INTEGER = re.compile(r"([+-]?)0*([0-9]{1,19})")

@@ -1,7 +1,5 @@
 """JSON paths such as .status.conditions[?(@.type=="Ready")].status, in Kubernetes' dialect (client-go, util/jsonpath)."""
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -1,7 +1,5 @@
 """Label selectors as parts of objects, with matchLabels and matchExpressions (apimachinery, pkg/apis/meta/v1)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 A server without it skips what needs it, and says so in a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """Reads the query of a list or watch (apimachinery, pkg/apis/meta/internalversion/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

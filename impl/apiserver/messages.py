@@ -1,7 +1,5 @@
 """Requests to the API server and its responses, without HTTP."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, quote, unquote, urlencode

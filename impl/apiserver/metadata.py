@@ -1,7 +1,5 @@
 """Metadata: what the server sets, and what clients may write (apimachinery, pkg/api/validation/objectmeta.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """Formats of names, labels and finalizers (apimachinery, pkg/util/validation and pkg/api/validation/name.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple

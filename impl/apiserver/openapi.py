@@ -5,8 +5,6 @@ and their descriptions.
 Subresources and parameters of reads are left out.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from functools import cache, cached_property

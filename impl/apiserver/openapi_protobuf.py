@@ -1,7 +1,5 @@
 """OpenAPI 2 in protobuf, as client-go requests it. Field numbers are those of google/gnostic-models, OpenAPIv2.proto."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """OpenAPI schemas of the built-in types: field names, types, descriptions and how lists are merged."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

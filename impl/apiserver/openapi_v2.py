@@ -1,7 +1,5 @@
 """OpenAPI 2 (Swagger): one document about all kinds, made of those of version 3. Helm and older clients read it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver.openapi_schemas import PREFIX, Schema

@@ -1,7 +1,5 @@
 """Addresses of the API: what a path names (apiserver, pkg/endpoints/request/requestinfo.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

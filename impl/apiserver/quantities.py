@@ -1,7 +1,5 @@
 """Quantities such as 500m and 1Gi, and their canonical form (apimachinery, pkg/api/resource)."""
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 from functools import lru_cache

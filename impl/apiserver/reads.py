@@ -1,7 +1,5 @@
 """Gets, lists and watches (apiserver, pkg/endpoints/handlers/get.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import representation, storage
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.custom.conversion import converted, in_version

@@ -1,7 +1,5 @@
 """Representations of objects: whole, only metadata, or as a table (apiserver, pkg/endpoints/handlers/response.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple

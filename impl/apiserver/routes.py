@@ -3,8 +3,6 @@
 Built-in kinds are behind a router, whose errors differ from those of the handlers. Custom resources have only a handler.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.impl.apiserver.bodies import content_type

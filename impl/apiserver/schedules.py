@@ -1,7 +1,5 @@
 """The schedules of CronJobs, such as `*/5 8-17 * * mon-fri` or `@hourly` (github.com/robfig/cron). Times are in seconds."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime, tzinfo
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Label and field selectors (k8s.io/apimachinery, pkg/labels and pkg/fields)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple

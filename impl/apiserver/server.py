@@ -1,7 +1,5 @@
 """The API server: answers requests about objects (apiserver, pkg/endpoints/handlers)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 Each server registers itself again and again, and writes the endpoints from all registrations that are young enough.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.context import Admission, Context
 from kubeproof.impl.apiserver.errors import ApiError

@@ -1,7 +1,5 @@
 """What the flags of kube-apiserver change in the behaviour of a server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from ipaddress import IPv4Network
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A kind without rules of its own has those of `Strategy`. Objects are JSON values
 them in place. Order of a creation: decode, `default`, `stored`, admission, `prepare_for_create`, `validate`, quota, store.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from types import MappingProxyType
 from typing import Any, ClassVar, NamedTuple

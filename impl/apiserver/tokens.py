@@ -4,8 +4,6 @@ They are signed with a secret that is created with the first token and kept in t
 The real server signs with a private key, which the standard library does not have.
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 from base64 import urlsafe_b64decode, urlsafe_b64encode

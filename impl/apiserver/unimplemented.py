@@ -4,8 +4,6 @@ docs/generated/parts.md lists this table. It has what Kubernetes' own components
 what happens only inside of a container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Users, as requests and reviews show them (apiserver, pkg/authentication/user)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Watches: the changes of a cache that a client wants to see (apiserver, pkg/storage/cacher/cache_watcher.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

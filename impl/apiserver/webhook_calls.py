@@ -4,8 +4,6 @@ An operation yields its calls as it yields requests to the store, and is sent th
 that somebody makes them.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator, Sequence
 from enum import StrEnum

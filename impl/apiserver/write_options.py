@@ -1,7 +1,5 @@
 """Reads the query of a write: CreateOptions, UpdateOptions, PatchOptions (apimachinery, pkg/apis/meta/v1/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.impl.apiserver.bodies import content_type

@@ -1,7 +1,5 @@
 """Creates and updates objects (apiserver, pkg/registry/generic/registry/store.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import Literal

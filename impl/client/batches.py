@@ -8,8 +8,6 @@ a key that had nothing to do after a read gets a second step with the old respon
 A model that runs single keys (`Workers.work_on`) has no batches.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Generator, Hashable, Iterable
 

@@ -1,7 +1,5 @@
 """A candidate for leadership (impl/election) whose lock is a Lease in the API server (client-go, tools/leaderelection)."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Callable
 from math import floor

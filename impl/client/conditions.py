@@ -1,7 +1,5 @@
 """Conditions, by which the status of nodes, pods and workloads says what holds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

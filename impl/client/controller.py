@@ -11,8 +11,6 @@ reconciled before the view contains what its last step has written to the collec
 that `counts_creations` takes any new pod of the key for one of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterable
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 They send the requests for the decisions of impl/election/coordinator.py. Each reads the wall clock of its own machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """Events: reports of components about objects, for people (client-go, tools/events)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

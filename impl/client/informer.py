@@ -1,7 +1,5 @@
 """An informer keeps the state of a collection up to date with a watch (client-go, tools/cache/reflector.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 from typing import NamedTuple, Protocol

@@ -3,8 +3,6 @@
 All state here is in memory, so a new leader starts with a new ControllerManager.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import partial
 from math import inf

@@ -1,7 +1,5 @@
 """References from objects to their owners."""
 
-from __future__ import annotations
-
 from typing import Any
 
 Object = dict[str, Any]

@@ -1,7 +1,5 @@
 """Programs beside an API server, such as a ControllerManager."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterator
 from typing import Protocol
 

@@ -1,7 +1,5 @@
 """The Events of controllers, which `kubectl describe` shows (client-go, tools/record). For the scheduler see events.py."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 from zlib import crc32
 

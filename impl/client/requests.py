@@ -1,7 +1,5 @@
 """The requests that components send."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Generator
 from typing import Any, NamedTuple

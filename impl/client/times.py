@@ -1,7 +1,5 @@
 """Times: controllers calculate with seconds since 1970, objects have texts."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from functools import lru_cache
 from math import modf

@@ -1,7 +1,5 @@
 """A view is the informer cache of controllers, with indexes (client-go, tools/cache/thread_safe_store.go)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Hashable, Iterable
 from typing import Any, NamedTuple

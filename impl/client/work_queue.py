@@ -1,7 +1,5 @@
 """A work queue has the keys that a controller must reconcile, each at most once (client-go, util/workqueue)."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from heapq import heappop, heappush
 from itertools import count

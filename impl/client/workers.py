@@ -3,8 +3,6 @@
 The whole state can be exported as one hashable value, and restored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple

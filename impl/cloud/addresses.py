@@ -1,7 +1,5 @@
 """The addresses of a node, from those of its instance and its kubelet's `--node-ip` (k8s.io/cloud-provider, node/helpers)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from ipaddress import IPv4Address, IPv6Address
 

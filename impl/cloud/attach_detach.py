@@ -5,8 +5,6 @@ operations for the differences (volume_operations.py). All three are its memory.
 the controller has one key, whose step runs when an input changes or a time has come.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from math import inf

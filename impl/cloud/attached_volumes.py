@@ -4,8 +4,6 @@ It reads the nodes and the VolumeAttachments when it starts. From then on it tru
 each kubelet by `status.volumesAttached` what it may mount.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A Service gets a finalizer first, so that it cannot be removed before its load balancer is deleted.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator
 from typing import Any

@@ -3,8 +3,6 @@
 A read returns what it finds; a change returns the new resources. Changes are idempotent.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.cloud.resources import Balancer, Disk, Instance, Resources, Route, find, put, without

@@ -1,7 +1,5 @@
 """A simulated cloud. It is slow, fails, or shows an old state when its Behaviour says so; nothing is random."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.impl.cloud.calls import Change, EnsureLoadBalancer, GetLoadBalancer, Read

@@ -4,8 +4,6 @@ It looks at a pod only when that pod or one of its bound claims changes. If the 
 at that moment, the pod waits for a periodic pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Iterator
 from typing import NamedTuple
 

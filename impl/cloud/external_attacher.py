@@ -3,8 +3,6 @@
 The attach-detach controller says by a VolumeAttachment where a disk must be, and this one reports in its status that it is there.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Controller, Failed, Watched, no_keys, sent, sent_unless_gone
 from kubeproof.impl.client.requests import PERSISTENT_VOLUMES, patch
 from kubeproof.impl.client.view import Key, View

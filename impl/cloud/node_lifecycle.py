@@ -3,8 +3,6 @@
 The cloud is asked only about nodes that are not ready. When it fails to answer, nothing happens.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.impl.client.conditions import has_condition

@@ -3,8 +3,6 @@
 A new node has a taint until this has been done. Addresses are compared again from time to time.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

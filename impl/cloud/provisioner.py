@@ -4,8 +4,6 @@ A disk is in one zone, and only nodes of that zone can use it. The default Stora
 that the disk is made where the scheduler has found room for the pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The resources of a cloud, as immutable values: machines, routes, load balancers and disks."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from typing import NamedTuple
 

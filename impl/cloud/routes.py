@@ -3,8 +3,6 @@
 A node without its route is marked as one whose network is unavailable, and gets no pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from functools import partial
 from ipaddress import ip_network

@@ -5,8 +5,6 @@ and neither compares a load balancer with the cloud later. So a slow call can le
 (findings/load-balancer-missing-backend.md).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 

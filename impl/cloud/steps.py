@@ -1,7 +1,5 @@
 """Steps of controllers that call a cloud: they yield calls besides requests to the API server."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Generator
 from typing import Any

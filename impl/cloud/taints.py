@@ -1,7 +1,5 @@
 """Taints by which cloud controllers mark nodes."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import Object
 
 UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"

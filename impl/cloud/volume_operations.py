@@ -4,8 +4,6 @@ An operation creates or deletes a VolumeAttachment, and then polls the cache for
 operation at a time, and a shared disk has one for each node. After a failure, the same sort of operation must back off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Volumes that are attached to nodes, as the attach-detach controller, a storage driver and the kubelet name and find them."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 from hashlib import sha256
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A correct library does not make a correct cluster: what is durable, when message
 obligations of the application (etcd-io/raft doc.go, "Usage"; each bug here violates one of them). All are off by default.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

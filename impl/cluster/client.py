@@ -1,7 +1,5 @@
 """Clients of a cluster: proposals with unique payloads, and reads at any member."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.impl.cluster.cluster import Cluster

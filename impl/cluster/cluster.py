@@ -1,7 +1,5 @@
 """A cluster of Raft members in one simulated world."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.impl.cluster.bugs import ApplicationBugs

@@ -1,7 +1,5 @@
 """The environment of a cluster: faults, each with its recovery, and the actions of an operator."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from kubeproof.impl.cluster.cluster import Cluster

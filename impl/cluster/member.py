@@ -1,7 +1,5 @@
 """A member of a simulated cluster: a RawNode, its stable storage, and its replicated state machine."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial

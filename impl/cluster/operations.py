@@ -1,7 +1,5 @@
 """The actions of an operator: membership changes of every kind, leader transfers, and stopping removed members."""
 
-from __future__ import annotations
-
 from kubeproof.impl.cluster.cluster import Cluster
 from kubeproof.impl.raft.confchange import (
     ConfChange,

@@ -1,7 +1,5 @@
 """A cluster in which a scenario chooses every step: deliveries, durable writes, campaigns and crashes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TypedDict, Unpack

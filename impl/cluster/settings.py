@@ -1,7 +1,5 @@
 """The configuration of a cluster's members. Names and meanings are those of etcd's raft.Config where it has them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.raft.types import NO_LIMIT

@@ -1,7 +1,5 @@
 """The state of a member that survives a crash: Raft's storage on a write-ahead disk."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The replicated state machine of clusters that only exercise Raft: the number and a digest of the applied payloads."""
 
-from __future__ import annotations
-
 from typing import Protocol
 from zlib import crc32
 

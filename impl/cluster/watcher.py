@@ -1,7 +1,5 @@
 """The observer of a cluster: receives all events of a recorded run, in the order in which they happen."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

@@ -1,7 +1,5 @@
 """An API server as a process: a client of etcd, and the server of all others."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The documented bugs of all parts of a cluster together."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import fields, replace
 from typing import Any, NamedTuple

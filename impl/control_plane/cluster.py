@@ -1,7 +1,5 @@
 """A cluster with several masters, in one simulated world."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The components of a control plane besides its API servers, and how each is started."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from functools import partial
 from typing import NamedTuple

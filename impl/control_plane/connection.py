@@ -1,7 +1,5 @@
 """The client's side of requests and watches. Responses take time, or do not come at all."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import count
 from math import inf

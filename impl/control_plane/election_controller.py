@@ -1,7 +1,5 @@
 """The part of an API server that coordinates leader elections (pkg/controlplane, run_with_leaderelection.go)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 

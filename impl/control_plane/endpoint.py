@@ -4,8 +4,6 @@ A client of Kubernetes knows no second server (kubernetes#77658). It keeps one c
 only when the client opens a new one. So a client stays on a failed server until its connection is reset or times out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A member of etcd as a process: its ticks, its disk, its peers, and its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any

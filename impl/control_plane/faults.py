@@ -1,7 +1,5 @@
 """The environment of a cluster: faults, each with its end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Sequence
 from functools import partial
 from typing import NamedTuple

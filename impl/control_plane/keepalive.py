@@ -5,8 +5,6 @@ A client sends a ping when it has heard nothing for 30 s, and closes the connect
 etcd are treated alike, although their ping has only 10 s.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.control_plane.machine import Connections, Process

@@ -1,7 +1,5 @@
 """Machines and their processes. A machine has a clock of its own; its processes fail together, or one by one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import ceil
 from typing import Any

@@ -1,7 +1,5 @@
 """The objects with pods that people create."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.client.requests import Object

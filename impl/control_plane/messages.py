@@ -1,7 +1,5 @@
 """The messages between clients, API servers and members of etcd. Each names its sender; `number` is that of a request."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response

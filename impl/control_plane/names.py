@@ -1,7 +1,5 @@
 """The names by which kube-controller-manager's `--controllers` knows the controllers (cmd/kube-controller-manager/names)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Controller
 
 CONTROLLER_MANAGER, SCHEDULER = "kube-controller-manager", "kube-scheduler"

@@ -1,7 +1,5 @@
 """The work of a cluster's operators: restoring etcd, upgrading masters, and the machines in the cloud."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.cloud import Behaviour

@@ -1,7 +1,5 @@
 """People who work with a cluster: one action after the other, with pauses."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Generator
 

@@ -1,7 +1,5 @@
 """The port of an API server: clients that live outside the simulated world reach it there."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Components as processes: they wait for responses, and lead or stand by."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

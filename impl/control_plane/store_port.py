@@ -1,7 +1,5 @@
 """The port of a member of etcd: clients that live outside the simulated world reach it there (see port.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

@@ -1,7 +1,5 @@
 """Users of a cluster: they create applications, scale them, roll out new images, and delete them."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request

@@ -3,8 +3,6 @@
 See pkg/controller/controller_ref_manager.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 
 from kubeproof.impl.apiserver.label_selectors import selector_of

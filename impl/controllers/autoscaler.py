@@ -4,8 +4,6 @@ Each metric proposes a number (autoscaler_metrics.py). The highest wins, within 
 no value, the workload may grow, but does not shrink.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Sequence
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """How far an autoscaler follows its metrics: stabilization, rates and bounds (pkg/controller/podautoscaler, horizontal.go)."""
 
-from __future__ import annotations
-
 from math import ceil
 from typing import NamedTuple
 

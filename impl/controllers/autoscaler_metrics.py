@@ -5,8 +5,6 @@ has what that pod uses. On the autoscaler it has the total, which the ready pods
 External metrics. Amounts are in thousandths here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from math import ceil
 from typing import NamedTuple

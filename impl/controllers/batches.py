@@ -1,7 +1,5 @@
 """Creations in growing batches, so that few are sent in vain when the server refuses them all (slow start)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from itertools import islice
 

@@ -4,8 +4,6 @@ Of several times that were missed, only the last one is made up for. A Job is na
 not created twice if the controller ends before it has written the status.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterator
 from datetime import UTC, datetime, tzinfo
 from functools import partial

@@ -1,7 +1,5 @@
 """The pods of a DaemonSet: on which nodes they belong, and how each is made for its node (pkg/controller/daemon/util)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple

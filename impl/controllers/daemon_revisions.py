@@ -1,7 +1,5 @@
 """How a DaemonSet repairs its ControllerRevisions, as after a restore from a backup (daemon/update.go, constructHistory)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -5,8 +5,6 @@ there is nothing of that, it goes on with a rolling update: an old pod is delete
 `maxSurge` the new one comes first, and the old one goes when it is available.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterable, Sequence
 from enum import Enum, auto
 from functools import partial

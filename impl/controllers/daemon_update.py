@@ -1,7 +1,5 @@
 """The rolling update of a DaemonSet (pkg/controller/daemon/update.go)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.client.controller import Failed

@@ -1,7 +1,5 @@
 """The order in which a controller gives up pods: first those whose loss costs least (pkg/controller/controller_utils.go)."""
 
-from __future__ import annotations
-
 import re
 from bisect import insort
 from collections import Counter

@@ -10,8 +10,6 @@ So a new template that never becomes ready stops the rollout, and the old pods g
 returns to an old template makes its ReplicaSet the newest again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from functools import partial
 

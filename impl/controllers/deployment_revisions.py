@@ -1,7 +1,5 @@
 """The revisions of a Deployment: each of its ReplicaSets keeps a template, to which a user can return."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 
 from kubeproof.impl.apiserver.integers import parse_count, parse_integer

@@ -1,7 +1,5 @@
 """Returns a Deployment to the revision that a deprecated annotation requests (pkg/controller/deployment/rollback.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.registry.deployment import ROLLBACK
 from kubeproof.impl.client.controller import Work, sent

@@ -1,7 +1,5 @@
 """The status of a Deployment: how far a rollout is, and whether it goes on (pkg/controller/deployment/progress.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from math import inf
 

@@ -4,8 +4,6 @@ The status says how many pods are healthy and how many must be. An eviction lowe
 pod in `disruptedPods`, until this controller has seen the deletion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from functools import partial
 from typing import TypedDict

@@ -1,7 +1,5 @@
 """Pods that a controller ends say why: by the condition DisruptionTarget, from which Jobs know that it was not their fault."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.conditions import observe_generation
 from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import PODS, Object, delete, delete_by_name, patch

@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/endpointslice, and k8s.io/endpointslice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
 

@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/endpointslicemirroring.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from ipaddress import ip_address
 

@@ -1,7 +1,5 @@
 """Endpoints: the older form of EndpointSlices, one object for each service (kubernetes, pkg/controller/endpoint)."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

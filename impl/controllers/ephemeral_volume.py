@@ -1,7 +1,5 @@
 """Creates a claim for each ephemeral volume of a pod, which the pod owns (pkg/controller/volume/ephemeral)."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 
 from kubeproof.impl.client.controller import Change, Controller, Next, Reporting, Watched

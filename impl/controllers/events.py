@@ -4,8 +4,6 @@ They follow from what a step writes, or from the failure that it returns (Next.r
 as they do in simulations.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from functools import partial

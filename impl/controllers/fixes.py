@@ -4,8 +4,6 @@ A scenario turns them on to show what would prevent a hazard: `--set fixes=delet
 A release that has a fix has it without the switch (impl/release.py).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 
 from kubeproof.impl.apiserver.messages import Request

@@ -4,8 +4,6 @@ A deletion in the foreground leaves the owner, with a finalizer, until no depend
 orphans leaves it until its dependents have lost their references. See kubernetes, pkg/controller/garbagecollector.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple

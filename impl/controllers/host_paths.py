@@ -3,8 +3,6 @@
 See kubernetes, provisionClaimOperation in pkg/controller/volume/persistentvolume, and pkg/volume/hostpath.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Work, sent_unless_gone
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, Object, create, get, replace
 from kubeproof.impl.client.view import key_of

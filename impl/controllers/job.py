@@ -11,8 +11,6 @@ A Job ends in two steps: SuccessCriteriaMet or FailureTarget decides it, and end
 counted, Complete or Failed follows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterable
 from functools import partial
 from typing import NamedTuple

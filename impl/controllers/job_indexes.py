@@ -1,7 +1,5 @@
 """Completion indexes as the status of a Job has them: `0,2-4`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 

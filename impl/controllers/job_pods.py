@@ -1,7 +1,5 @@
 """The pods of a Job: whether one has failed, when it ended, and what its failure means (pkg/controller/job)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """How far a Job is, and whether it has been decided (pkg/controller/job)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

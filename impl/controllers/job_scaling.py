@@ -1,7 +1,5 @@
 """The pods that a Job creates and deletes while it goes on (pkg/controller/job, manageJob)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator, Sequence
 from itertools import islice
 from typing import NamedTuple

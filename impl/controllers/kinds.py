@@ -1,7 +1,5 @@
 """The kinds that are stored, built in or defined by users. The garbage collector and the quota controller watch all of them."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 

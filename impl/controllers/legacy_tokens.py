@@ -4,8 +4,6 @@ The release makes a pass once a day, and each stage takes a year by default. So 
 recorded writes, and runs in the corpus. See kubernetes, pkg/controller/serviceaccount/legacy_serviceaccount_token_cleaner.go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

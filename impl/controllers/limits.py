@@ -1,7 +1,5 @@
 """Limits that users give as a number of pods or as a percentage of them (apimachinery, pkg/util/intstr)."""
 
-from __future__ import annotations
-
 
 def pods_of_limit(limit: int | str | None, total: int, *, rounds_up: bool) -> int:
     """How many pods a limit allows out of a total. No limit is 0."""

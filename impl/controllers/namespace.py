@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/namespace/deletion/namespaced_resources_deleter.go.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Generator, Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """Objects that each namespace has: they are created as long as it is not being deleted."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Failed, Work
 from kubeproof.impl.client.requests import NAMESPACES, Object, create
 from kubeproof.impl.client.view import View

@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/nodelifecycle/node_lifecycle_controller.go (doNoScheduleTaintingPass).
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Controller, Failed, Watched, Work
 from kubeproof.impl.client.requests import NODES, Object
 from kubeproof.impl.client.view import Key, View

@@ -4,8 +4,6 @@ Ranges are given in turn, so that those of deleted nodes are used again as late 
 pkg/controller/nodeipam/ipam/range_allocator.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from functools import partial
 from ipaddress import IPv4Network, IPv6Network, ip_network

@@ -4,8 +4,6 @@ A node is silent when neither its Lease nor its condition Ready has changed for 
 the clocks of nodes do not matter. See kubernetes, pkg/controller/nodelifecycle/node_lifecycle_controller.go.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Generator, Iterable
 from functools import partial

@@ -1,7 +1,5 @@
 """Taints and labels that controllers give to nodes, and take away (kubernetes, pkg/controller/controller_utils.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from kubeproof.impl.client.controller import Failed, Work, sent_unless_gone

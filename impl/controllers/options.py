@@ -1,7 +1,5 @@
 """The options of kube-controller-manager that matter here, with its defaults. Periods are in seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import tzinfo
 from typing import NamedTuple

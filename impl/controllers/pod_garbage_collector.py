@@ -3,8 +3,6 @@
 Pods that have ended stay until there are too many. See kubernetes, pkg/controller/podgc/gc_controller.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """Pods as their controllers see them (pkg/controller/controller_utils.go, pkg/api/v1/pod/util.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.client.owners import owner_reference

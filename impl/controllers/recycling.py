@@ -4,8 +4,6 @@ The release watches that pod, and the reference polls it, so that no binder need
 recycleVolumeOperation in pkg/controller/volume/persistentvolume, and pkg/volume/util/recyclerclient.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from enum import Enum, auto
 

@@ -4,8 +4,6 @@ A pod is active until it is deleted or has terminated, so a terminating pod is r
 the same with a plainer selector.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Generator
 from functools import partial

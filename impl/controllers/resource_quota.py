@@ -4,8 +4,6 @@ The API server counts creations itself, from the status. So it is this controlle
 corrects the usage in each period. See kubernetes, pkg/controller/resourcequota.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import partial
 from math import ceil

@@ -1,7 +1,5 @@
 """ControllerRevisions: the templates that a StatefulSet or a DaemonSet has had (pkg/controller/history)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Iterable, Sequence
 
 from kubeproof.impl.apiserver.errors import ApiError

@@ -1,7 +1,5 @@
 """A Deployment and its ReplicaSets at one moment."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

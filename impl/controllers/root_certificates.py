@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/certificates/rootcacertpublisher/publisher.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 

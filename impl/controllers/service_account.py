@@ -1,7 +1,5 @@
 """Each namespace has a service account `default` (kubernetes, pkg/controller/serviceaccount/serviceaccounts_controller.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.client.controller import Change, Controller, Watched, Work

@@ -1,7 +1,5 @@
 """Which pods belong to a service, and at which addresses and ports they can be reached (k8s.io/endpointslice)."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable
 from functools import lru_cache
 from ipaddress import ip_address

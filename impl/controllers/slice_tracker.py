@@ -4,8 +4,6 @@ Kubernetes uses this to notice that its cache is stale. It also decides which ch
 controllers of EndpointSlices keep a `Tracker` as the memory of each key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator, Iterable
 from typing import NamedTuple
 

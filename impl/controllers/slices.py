@@ -1,7 +1,5 @@
 """How endpoints are distributed to EndpointSlices of limited size, with few changes (k8s.io/endpointslice, reconciler.go)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple

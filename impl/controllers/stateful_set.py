@@ -11,8 +11,6 @@ With `podManagementPolicy: Parallel` 1 and 2 wait for nothing, but 3 does. With 
 at once, in the releases that have that field (impl/release.py).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Generator
 from functools import partial

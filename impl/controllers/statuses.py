@@ -1,7 +1,5 @@
 """How ReplicaSets and DaemonSets write their status (updateReplicaSetStatus, storeDaemonSetStatus)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.impl.client.controller import Work, sent

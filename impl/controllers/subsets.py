@@ -4,8 +4,6 @@ Users may list an address or a port in several subsets, and even contradict them
 the mirroring controller regroups it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple

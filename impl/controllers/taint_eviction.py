@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/tainteviction/taint_eviction.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable
 from functools import partial
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Hashes in the names of what has been made from a pod template (pkg/controller/controller_utils.go, pkg/controller/history)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Ties: where Kubernetes goes by random uids, by the order of a map or by ages, a controller asks which candidates to take."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ The API server issues the tokens; the real controller signs them itself, and wit
 pkg/controller/serviceaccount/tokens_controller.go.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Generator, Iterator
 from functools import partial

@@ -4,8 +4,6 @@ An endpoint serves its own zone, unless that has too many. A slice keeps its hin
 controller of EndpointSlices applies this to each plan. See k8s.io/endpointslice, topologycache.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from math import ceil

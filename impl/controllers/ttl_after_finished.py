@@ -1,7 +1,5 @@
 """Deletes Jobs some time after they have ended: ttlSecondsAfterFinished (pkg/controller/ttlafterfinished)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.controller import Controller, Next, Step, Watched, sent_unless_gone
 from kubeproof.impl.client.requests import JOBS, Object, delete, get
 from kubeproof.impl.client.times import seconds

@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/volume/persistentvolume/pv_controller.go. Drivers outside provision and delete most volumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator
 from contextlib import suppress
 from functools import partial

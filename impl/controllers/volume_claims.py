@@ -1,7 +1,5 @@
 """The volume claims of a StatefulSet: one for each template and ordinal, which outlives its pod (stateful_set_utils.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 
 from kubeproof.impl.apiserver.messages import Request, Response

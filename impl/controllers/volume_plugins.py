@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/volume/persistentvolume, pv_controller_base.go and findDeletablePlugin.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.impl.client.requests import Object

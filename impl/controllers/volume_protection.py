@@ -6,8 +6,6 @@ released under its pod if the cache of pods lags, too (findings/claim-lost-under
 See kubernetes, pkg/controller/volume/pvcprotection and pvprotection.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterable
 from functools import partial
 

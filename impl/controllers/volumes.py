@@ -1,7 +1,5 @@
 """Which volume fits a claim (kubernetes, pkg/controller/volume/persistentvolume; component-helpers, storage/volume)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver.label_selectors import selector_of

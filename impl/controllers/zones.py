@@ -3,8 +3,6 @@
 See kubernetes, pkg/controller/nodelifecycle/node_lifecycle_controller.go (handleDisruption).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import NamedTuple
 

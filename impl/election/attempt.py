@@ -5,8 +5,6 @@ With Options.coordinated it is tryCoordinatedRenew, which has no fast path.
 Whether the lease has expired is decided for the start of the attempt, however long the responses take.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from kubeproof.impl.election.options import Options

@@ -5,8 +5,6 @@ commit of client-go's history. Problems of the environment (clocks of different 
 events cause them. Defects that client-go still has are the default behaviour, and options.py has the switches that fix them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

@@ -1,7 +1,5 @@
 """The LeaseCandidate with which a process takes part in coordinated leader election (client-go, leasecandidate.go)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 OLDEST_EMULATION_VERSION = "OldestEmulationVersion"

@@ -1,7 +1,5 @@
 """The local clock: the effect of time on an elector, and the time until a timer is due."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ for the API server: `plan` reads the caches, and `assign` decides about the Leas
 times matter. A duration has passed at its last tick, since a real timer fires a little later than it is due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple

@@ -5,8 +5,6 @@ order. It is split where it waits for the API server, for a timer, or for its co
 first.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubeproof.impl.election import attempt, clock, release

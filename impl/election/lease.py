@@ -1,7 +1,5 @@
 """The Lease object as a compare-and-swap register, and a resource protected by fencing tokens."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

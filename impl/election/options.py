@@ -1,7 +1,5 @@
 """The configuration of an elector (client-go, LeaderElectionConfig), and options that fix its documented defects."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fractions import Fraction
 from math import ceil

@@ -1,7 +1,5 @@
 """The leader election record that a Lease contains, with the requests and responses for it (client-go, resourcelock)."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

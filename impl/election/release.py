@@ -1,7 +1,5 @@
 """The release of the lease when Run ends: client-go's release and tryRelease, split where they wait for the API server."""
 
-from __future__ import annotations
-
 from kubeproof.impl.election.attempt import end_request, send
 from kubeproof.impl.election.options import Options
 from kubeproof.impl.election.record import NO_IDENTITY, NO_VERSION, Answer, LeaderElectionRecord, Outcome, Verb

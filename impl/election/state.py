@@ -5,8 +5,6 @@ difference. Fields that have no effect in the current phase are cleared. So equa
 cluster is.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A member whose backend would exceed its quota raises NOSPACE through consensus. 
 grants, but serves reads and deletions. An operator must free space, and disarm the alarm.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.bugs import NO_BUGS, Bugs
 from kubeproof.impl.etcd.requests import AlarmAction, AlarmMember, AlarmRequest, AlarmType
 from kubeproof.impl.store.backend import Backend

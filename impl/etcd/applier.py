@@ -4,8 +4,6 @@ In etcd, appliers are a chain. An alarm restricts the effects of entries. Alarms
 restrictions.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.etcd.alarms import AlarmStore, Space, cost

@@ -5,8 +5,6 @@ revisions continue from the backup. With `bump_revision` and `mark_compacted`, t
 and earlier ones cannot be read (models/backup.py defines how large a bump must be).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from hashlib import sha1, sha256
 from typing import NamedTuple

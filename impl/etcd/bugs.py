@@ -3,8 +3,6 @@
 References: etcd#N are issues or pull requests of etcd-io/etcd.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

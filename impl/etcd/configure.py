@@ -3,8 +3,6 @@
 (etcd server/etcdserver/server.go: mayAddMember, mayRemoveMember, mayPromoteMember, MoveLeader; and v3rpc/member.go.)
 """
 
-from __future__ import annotations
-
 from hashlib import sha1
 
 from kubeproof.impl.etcd.consensus import Consensus

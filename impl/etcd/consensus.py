@@ -1,7 +1,5 @@
 """The interface of consensus for a server. Raft implements it (member.py); so does a log that appends proposals at once."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol
 

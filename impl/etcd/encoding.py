@@ -5,8 +5,6 @@ Lengths and numbers are varints as in protobuf. A message is encoded as its numb
 determines its type. (etcd uses protobuf, which accepts fields in any order, repeated fields and unknown ones.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Any

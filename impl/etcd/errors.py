@@ -3,8 +3,6 @@
 After a timeout or ErrStopped, the request may have been applied, or may be applied later.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.store.errors import FAILED_PRECONDITION, INVALID_ARGUMENT, NOT_FOUND, StoreError
 
 UNKNOWN = 2

@@ -4,8 +4,6 @@ Since 3.5, a compaction hashes the records that it passes, and the member rememb
 still be compared at a revision that they have compacted.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.requests import HashKVResponse
 from kubeproof.impl.store import Server, Version, hash_kv
 from kubeproof.impl.store.errors import ErrCompacted

@@ -19,8 +19,6 @@ too early whether a checkpoint must be cleared (`checkpointed_while_renewed`). F
 The caller represents consensus: it reports events to a `Leases`, and executes the returned outputs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum
 from typing import NamedTuple

@@ -5,8 +5,6 @@ The caller reports events (`tick`, `receive`, `ask`), calls `step` until there i
 applied entry. A crash (`disk`) can therefore occur at every sync point and between them. Data that was not synced is lost.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

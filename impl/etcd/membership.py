@@ -4,8 +4,6 @@ A change is checked when a client requests it (`check_add` and others: would a q
 when it is applied (`validate`), since other changes may have been applied in between.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.bugs import NO_BUGS, Bugs
 from kubeproof.impl.etcd.errors import (
     ErrIDRemoved,

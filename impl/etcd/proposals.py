@@ -1,7 +1,5 @@
 """Proposals to consensus. They wait here while there is no leader."""
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.consensus import Consensus
 from kubeproof.impl.etcd.encoding import encode
 from kubeproof.impl.etcd.requests import InternalRaftRequest, Request

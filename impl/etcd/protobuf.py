@@ -4,8 +4,6 @@ The fields of the types in requests.py have the order of etcd's files. So the nu
 in NUMBERS.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from types import NoneType

@@ -5,8 +5,6 @@ served from the local store. Reads that arrive during a round wait for the next 
 they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

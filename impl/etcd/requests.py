@@ -3,8 +3,6 @@
 Those of the store are in store/requests.py. All are immutable; defaults are those of proto3.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

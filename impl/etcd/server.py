@@ -5,8 +5,6 @@ when the leader changes, `apply` for each committed entry in order, and `confirm
 arguments; nothing here blocks or sends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 

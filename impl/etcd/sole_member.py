@@ -3,8 +3,6 @@
 Recorded responses of a real etcd are replayed on it. It has no log, and serves no requests about members or leaders.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.alarms import QUOTA_BYTES, AlarmStore, Space
 from kubeproof.impl.etcd.applier import Applier
 from kubeproof.impl.etcd.bugs import NO_BUGS

@@ -1,7 +1,5 @@
 """The whole state of a server, and of a member, as immutable, hashable, canonical values. Times are relative to now."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.etcd.leases import LeasesState

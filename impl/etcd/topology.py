@@ -1,7 +1,5 @@
 """The placement of members on machines, which determines which members fail together."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

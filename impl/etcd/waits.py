@@ -1,7 +1,5 @@
 """Waiting requests by their ids (etcd pkg/wait), until they are answered or time out."""
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.requests import Request, Response
 from kubeproof.impl.etcd.state import Answer, PeerAnswer, PeerRequest, Waiting, WaitsState
 from kubeproof.impl.raft.types import NO_ID

@@ -4,8 +4,6 @@
 member's own state, and a snapshot from another member has a file of its own. A mark only says where the log begins.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Node-level admission: a kubelet rejects pods that do not fit, whoever has bound them (kubelet, lifecycle/predicate.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Bugs of kubelets as switches, all off by default. k/k#N are issues or pull requests of kubernetes/kubernetes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

@@ -1,7 +1,5 @@
 """Containers as immutable values. They go on whether a kubelet looks after them or not: their end is part of their state."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import NamedTuple
 

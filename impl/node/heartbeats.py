@@ -3,8 +3,6 @@
 The Lease is renewed four times in its duration. The status is written when it has changed, and every 5 minutes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import suppress
 from hashlib import sha256

@@ -14,8 +14,6 @@
 This is all that simulated clusters know. `kubeproof serve` builds on it (stand_in.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from math import inf

@@ -5,8 +5,6 @@ compares two views of a pod: `pod` is the object of the API, and `runtime_pod` i
 missing: a new pod has no containers yet, and the containers of a force-deleted pod outlive its object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from functools import partial
 from math import inf

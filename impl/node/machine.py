@@ -1,7 +1,5 @@
 """A machine with its containers. They go on when the kubelet stops, or does not reach the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.client.requests import Object

@@ -3,8 +3,6 @@
 A disk is in use from the admission of its pod until the containers have exited, even if the pod was deleted by force.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from contextlib import suppress
 

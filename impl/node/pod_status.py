@@ -1,7 +1,5 @@
 """The status of a pod as its kubelet reports it (kubelet, kubelet_pods.go and status/generate.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Generator
 from hashlib import sha256
 

@@ -3,8 +3,6 @@
 A pod on its node is an immutable value. It exists as long as the node has containers of it, also when the API has no such pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple

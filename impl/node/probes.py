@@ -1,7 +1,5 @@
 """Probes: when a container becomes ready, and when it is killed. They are not run one by one: their results are known."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.impl.client.requests import Object

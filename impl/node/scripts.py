@@ -1,7 +1,5 @@
 """Predicts the outcome of the simplest commands, such as `sleep 30` or `sh -c "echo hello; exit 2"`. Nothing is executed."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Sequence

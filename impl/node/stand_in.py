@@ -3,8 +3,6 @@
 Containers that are meant to exit succeed, and all others become ready. Rules for images, and annotations, override this.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase

@@ -4,8 +4,6 @@ References: etcd#N and raft#N are issues or pull requests of etcd-io/etcd and et
 history, a section is the Raft paper's (extended version).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

@@ -1,7 +1,5 @@
 """The configuration of a node, its logger and its tracer (etcd raft.go, Config)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Errors for rejected input and unavailable entries, and the failed assertion. Names and texts are etcd's."""
 
-from __future__ import annotations
-
 
 class RaftPanic(Exception):
     """An assertion of the implementation failed: etcd's Panicf."""

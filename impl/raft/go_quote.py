@@ -1,7 +1,5 @@
 """Byte strings as Go's `%q` prints them: the format of payloads in etcd's log lines and descriptions of entries."""
 
-from __future__ import annotations
-
 _ESCAPES = {"\a": r"\a", "\b": r"\b", "\f": r"\f", "\n": r"\n", "\r": r"\r", "\t": r"\t", "\v": r"\v", "\\": r"\\", '"': r"\""}
 
 

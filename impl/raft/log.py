@@ -3,8 +3,6 @@
 Always applied <= applying <= committed: entries up to `applying` were handed to the application, which has confirmed `applied`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 It holds new entries, and possibly a snapshot, until their write is confirmed, because the storage does not return them before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

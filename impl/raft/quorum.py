@@ -4,8 +4,6 @@ Usable on its own. A configuration is an immutable, hashable set of voter ids; a
 Raft paper sections 5.2 to 5.4, Raft thesis section 4.3 (joint consensus), etcd quorum/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from enum import IntEnum
 from typing import NamedTuple

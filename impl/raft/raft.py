@@ -4,8 +4,6 @@ The rest of the protocol has one module per topic: election, replication, snapsh
 (transfer), and message handling by role (roles). They are functions over the Raft object of this module.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.raft import election, membership, snapshots
 from kubeproof.impl.raft.config import Config
 from kubeproof.impl.raft.errors import RaftPanic

@@ -1,7 +1,5 @@
 """The interface between a node and its application: messages and ticks in, Readys out (etcd rawnode.go, bootstrap.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ a later one. The leader chooses the numbers, because a context chosen by the cli
 (etcd-io/raft#397).
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple, Protocol
 
 from kubeproof.impl.raft.quorum import JointConfig, VoteResult

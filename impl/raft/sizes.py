@@ -1,7 +1,5 @@
 """Sizes that limits are measured in: entries as etcd encodes them, and payloads (etcd util.go, types.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.impl.protobuf import varint_size

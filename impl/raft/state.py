@@ -4,8 +4,6 @@ Equal states are equal values: dictionaries become tuples in ascending order, an
 the application; its state is exported separately (storage.MemoryStorage.export).
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.raft.log import LogState

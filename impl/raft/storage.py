@@ -3,8 +3,6 @@
 The application writes the contents of each Ready to its storage; Raft only reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 

@@ -5,8 +5,6 @@ raftpb/raft.proto, for readers who know etcd. Ids, terms and indexes are integer
 "unknown" for an index.
 """
 
-from __future__ import annotations
-
 from enum import Enum, IntEnum
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Later pods are scheduled meanwhile (kubernetes, pkg/scheduler/schedule_one.go, bindingCycle).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from enum import StrEnum

@@ -4,8 +4,6 @@ It is ahead of the API server by the pods that are about to be bound: they are a
 observed there later, or forgotten because it was not bound.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import zip_longest
 from typing import NamedTuple

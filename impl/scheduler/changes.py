@@ -1,7 +1,5 @@
 """Which changes of nodes and pods may make a rejected pod schedulable (kubernetes, pkg/scheduler/framework/events.go)."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reads a KubeSchedulerConfiguration (kubernetes, pkg/scheduler/apis/config). What is not supported is rejected by name."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """A priority queue from which any item can be taken (kubernetes, pkg/scheduler/backend/heap)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from heapq import heapify, heappop, heappush
 from typing import Any

@@ -1,7 +1,5 @@
 """A nomination reserves a node for a pod whose victims are terminating (kubernetes, pkg/scheduler/backend/queue/nominator.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.scheduler.framework import PodInfo

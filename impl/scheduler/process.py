@@ -1,7 +1,5 @@
 """The scheduler beside an API server."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 

@@ -9,8 +9,6 @@ A pod is in one of four places:
 - `rejected`: nothing has happened that could help, or a PreEnqueue plugin holds the pod back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from math import floor
 from typing import Any, NamedTuple

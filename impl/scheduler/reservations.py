@@ -1,7 +1,5 @@
 """Objects that plugins read, as they will be when all that is reserved is written (pkg/scheduler/util/assumecache)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.scheduler.framework import ObjectInfo, Reserved, Snapshot

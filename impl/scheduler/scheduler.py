@@ -4,8 +4,6 @@ Each method of the first group takes a step and returns the requests that are to
 arguments and the state, which `export` returns as a value. So every order of steps can be explored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from itertools import count
 from typing import Any, NamedTuple

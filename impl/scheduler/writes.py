@@ -4,8 +4,6 @@ Each is a value that yields requests one after the other. It resumes after each 
 All name their pod without its uid (kubernetes, pkg/scheduler/util/utils.go, PatchPodStatus and DeletePod).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from itertools import islice

@@ -1,7 +1,5 @@
 """A write-ahead disk: a write is durable only after a later sync has completed."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import Any

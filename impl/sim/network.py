@@ -1,7 +1,5 @@
 """Networks: messages between named endpoints, which may be lost, duplicated, delayed or cut off."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable
 from dataclasses import dataclass

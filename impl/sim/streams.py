@@ -1,7 +1,5 @@
 """Random choices: every stream derives from the seed of its world and a name."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from hashlib import sha256
 from random import Random

@@ -1,7 +1,5 @@
 """The world: a simulated clock and a queue of scheduled actions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from heapq import heapify, heappop, heappush
 from typing import Any

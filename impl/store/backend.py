@@ -4,8 +4,6 @@
 consistent index of its entry, so the disk always has the effects of a whole number of entries.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

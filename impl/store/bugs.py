@@ -4,8 +4,6 @@ References: etcd#N are issues or pull requests of etcd-io/etcd. For those "found
 findings/README.md links the pages that describe them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of

@@ -1,7 +1,5 @@
 """Errors and panics of a server. Names, codes and texts are etcd's (api/v3rpc/rpctypes/error.go)."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 INVALID_ARGUMENT = 3

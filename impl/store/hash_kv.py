@@ -3,8 +3,6 @@
 The value is etcd's. Equal members have equal hashes at a revision, however many compacted records each has removed.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.protobuf import write_field

@@ -9,8 +9,6 @@
 The last generation is open: it has no tombstone yet.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 
 from kubeproof.impl.store.records import Revision

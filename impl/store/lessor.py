@@ -7,8 +7,6 @@ a checkpoint has left. Leases may therefore live longer than requested, but neve
 Times are arguments: `now_ms` is any clock that does not go back, in milliseconds. Times to live are in seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from kubeproof.impl.store.backend import Backend, LeaseRecord

@@ -4,8 +4,6 @@ A write transaction makes one main revision, however much it writes; if it write
 current revision or a past one. `Store.open` rebuilds the data in memory (index, current revision) from the backend.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple, Protocol

@@ -4,8 +4,6 @@ Clients see the order of these steps. The limit applies after filters and sortin
 in their order, whatever the target. `count` is taken before all of these steps.
 """
 
-from __future__ import annotations
-
 from operator import attrgetter
 
 from kubeproof.impl.store.errors import StorePanic

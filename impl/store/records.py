@@ -4,8 +4,6 @@ All writes of a transaction have one main revision. Their sub revisions count fr
 made.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Defaults are those of proto3. `range_end` is empty for a single key, "\\0" for a
 key after the range. Times to live are in seconds.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@
 `check` is called when a request arrives, `read` when a read is served.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The length of a request as an entry of the log (protobuf, InternalRaftRequest), which `max_request_bytes` limits."""
 
-from __future__ import annotations
-
 from kubeproof.impl.protobuf import varint_size
 from kubeproof.impl.store.records import Event, KeyValue
 from kubeproof.impl.store.requests import (

@@ -3,8 +3,6 @@
 Added keys are sorted in only at the next read, all at once. This is cheaper when there are many.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterable, Iterator
 from itertools import chain

@@ -3,8 +3,6 @@
 Expiry times are relative to now, so servers in the same situation have equal states, however old they are.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.store.backend import Committed

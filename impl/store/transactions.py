@@ -5,8 +5,6 @@ branches. Their operations are checked before anything is written, so that a tra
 executed in order; each sees the writes of those before it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The index of the revisions of each key, in the order of keys (etcd's treeIndex). It is built in memory from the records."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
 

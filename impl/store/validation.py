@@ -1,7 +1,5 @@
 """The checks of a server before consensus (etcd api/v3rpc), which reject invalid and too large requests."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 
 from kubeproof.impl.store.bugs import Bugs

@@ -12,8 +12,6 @@ Bugs that still exist in a release line are not part of its version. They are sw
 switches on those of its last release. By default the store behaves as documented by etcd.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -8,8 +8,6 @@ A stream sends responses and events in the order in which they were made. (In et
 for the creation of their watch, but a progress response that is overtaken by a creation also counts for the new watch.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

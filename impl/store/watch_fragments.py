@@ -1,7 +1,5 @@
 """Splits responses that are too long, if the client has requested that (etcd api/v3rpc, sendFragments)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import accumulate
 

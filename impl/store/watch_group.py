@@ -1,7 +1,5 @@
 """Watchers by the keys that they watch, and the batches of events for each of them (etcd watcher_group.go)."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Watches and their streams as immutable, canonical values."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.store.records import Event

@@ -4,8 +4,6 @@ A sync that creates pods for three nodes is three steps `create` in a row. The c
 counts each update of a terminating pod as one (updatePod). So nothing here relies on that.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.daemon_set.state import (

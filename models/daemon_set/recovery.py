@@ -7,8 +7,6 @@ That the leader stops taking unexpected pods for its own is assumed, and not pro
 unexpected one, which can cause the next.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.daemon_set.actions import is_surplus

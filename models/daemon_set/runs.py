@@ -1,7 +1,5 @@
 """Runs that test the specification: what must be possible, what must not, and what each hypothesis prevents."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What never happens to a DaemonSet, how many pods a node can get, and what fencing would add."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """How time passes, and what candidates, the API server and the guarded work do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.election.state import (

@@ -1,7 +1,5 @@
 """That some candidate becomes leader, if one keeps running."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.election.actions import greatest

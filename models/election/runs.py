@@ -1,7 +1,5 @@
 """Runs that test the specification of elections: what must be possible, and what each guard and hypothesis prevents."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The timers, the stored Lease, the candidates with their requests, and the resource that the Lease protects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from fractions import Fraction
 from typing import Any

@@ -1,7 +1,5 @@
 """What API servers and members do with a write, and with a linearizable read."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.api import Server

@@ -1,7 +1,5 @@
 """Runs that test the path of a write: what must be possible, and what each guard and property prevents."""
 
-from __future__ import annotations
-
 from kubeproof.models.end_to_end.state import (
     Member,
     Request,

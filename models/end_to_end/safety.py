@@ -1,7 +1,5 @@
 """The lemmas about the one history of all members, and then the promised properties that they prove."""
 
-from __future__ import annotations
-
 from kubeproof.models.api import CONCEPTS, Server, Uid
 from kubeproof.models.end_to_end.actions import apply, reject
 from kubeproof.models.end_to_end.state import (

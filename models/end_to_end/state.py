@@ -1,7 +1,5 @@
 """The state of API servers and of etcd's members, and the one history that they compute."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.api import NO_UNSAFE_DELETION, Server, Uid

@@ -3,8 +3,6 @@
 A sync is the step `sync`, followed by one for each endpoint that it writes. Its requests are then in flight.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.endpoints.state import (

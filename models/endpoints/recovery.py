@@ -4,8 +4,6 @@ That leader comes to rest with current caches. By then the slices are right, or 
 that.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.endpoints.actions import has_work, is_outdated

@@ -1,7 +1,5 @@
 """Runs that the specification allows, and runs that it would allow without a guard or a hypothesis."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.models.endpoints.actions import send_endpoint

@@ -3,8 +3,6 @@
 There is no lower bound: a former leader can remove all endpoints (`ready_pod_stays_unlisted` in runs.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

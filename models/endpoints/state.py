@@ -1,7 +1,5 @@
 """The state of one Service: what is stored, what is in flight, what each process knows, and what has happened."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

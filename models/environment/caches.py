@@ -7,8 +7,6 @@ The specification says which states an object has had. The invariant `NAME_shows
 process can start at any time with the stored state, and keep that for ever.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Declares the actions that happen to a process, whether or not it agrees."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.models.logic import Action, LanguageError, Specification

@@ -4,8 +4,6 @@ Declare the state first, then the actions, and then call `close`. A pause needs 
 no step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 

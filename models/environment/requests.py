@@ -4,8 +4,6 @@ A request outlives its sender. It counts as in flight from the moment at which a
 paused between its decision and the sending needs no state of its own.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

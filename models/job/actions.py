@@ -4,8 +4,6 @@ A sync is several steps in a row, one for each pod that it creates, deletes, lis
 resourceVersion. One that builds on an outdated status can never be applied, so it is no step at all.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.expectations import LASTING, OWN_CREATIONS

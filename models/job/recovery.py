@@ -4,8 +4,6 @@ The last leader first counts all successes. From then on it wants a fixed number
 Two things do not heal: a status.succeeded that is too high, and an active pod of a complete Job, which no sync looks at.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.job.safety import WELL_FORMED

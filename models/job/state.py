@@ -1,7 +1,5 @@
 """The state of a Job, of its pods, and of the processes of its controller."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

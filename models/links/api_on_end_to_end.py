@@ -4,8 +4,6 @@ A write takes effect when the first member applies it. The link proves all guard
 version are fixed in advance, so each step predicts that they are those of its request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

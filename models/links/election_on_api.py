@@ -1,7 +1,5 @@
 """The Lease of `election` is an object of api.py, whose resource versions decide between candidates."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import api as lower

@@ -8,8 +8,6 @@ Proof idea. The link remembers the chosen entry that covers all deliveries. If a
 when a read was requested, each quorum that the read's leader can use had a member which had left its term, and does not respond.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import end_to_end as upper

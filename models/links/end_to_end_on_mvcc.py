@@ -6,8 +6,6 @@ deletes it if the compare has succeeded. What the store then has, and whether it
 Compactions, commits of the backend, crashes within and between transactions, and replays change nothing in `end_to_end`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

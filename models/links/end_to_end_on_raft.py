@@ -4,8 +4,6 @@ Proof idea. The link remembers the choice with the greatest index that has justi
 delivered are in the history of its term, even if every member has lost its commit index since.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import end_to_end as upper

@@ -3,8 +3,6 @@
 end_to_end_on_membership.py proves the same with changing members. This link ties it to reads.py, against which code is checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import end_to_end as upper

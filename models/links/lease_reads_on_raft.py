@@ -1,7 +1,5 @@
 """Raft provides the guard `no_other_leader` of lease_reads.py, which models only the votes for the winner of a term."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import lease_reads as upper

@@ -8,8 +8,6 @@ fields that the specification gives it. Any client may update other fields meanw
 Guards that read other objects than the written one stay as they are, since no API server checks them atomically.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any

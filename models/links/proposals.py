@@ -1,7 +1,5 @@
 """What the links of `end_to_end` to `raft` and `membership` share: a transaction is proposed once, at one index."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models import end_to_end as upper

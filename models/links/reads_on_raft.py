@@ -1,7 +1,5 @@
 """Raft provides the three guards of reads.py that read history, which no member can evaluate."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import raft as lower

@@ -1,7 +1,5 @@
 """What the links of reads.py and lease_reads.py to `raft` share: how the terms of these specifications correspond."""
 
-from __future__ import annotations
-
 from kubeproof.models import raft
 from kubeproof.models.logic.links import Call
 

@@ -1,7 +1,5 @@
 """How the objects of a specification are versions of api.py, for the links that objects.py builds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The store of each member removes only the records that `watch` lets it remove."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models import mvcc as lower

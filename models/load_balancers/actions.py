@@ -1,7 +1,5 @@
 """What users, informers, the two workers of each process, and the cloud can do."""
 
-from __future__ import annotations
-
 from kubeproof.models.cloud import TIMELY
 from kubeproof.models.load_balancers.state import (
     HANDLED,

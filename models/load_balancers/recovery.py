@@ -3,8 +3,6 @@
 The release guarantees neither, and runs.py has the counterexamples. No sync deletes a load balancer whose Service is removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The witnesses and the counterexamples of the specification of load balancers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which load balancers never exist, and how many can be wrong while a leader sees nothing to do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.cloud import TIMELY

@@ -1,7 +1,5 @@
 """The state of the Service controller's specification: Services, nodes, the cloud, and what each process knows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Actions: parameters, named guards and updates. A symbol that an action does not update keeps its value."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection
 from typing import Any

@@ -5,8 +5,6 @@ x, has an edge from the sort of x to that of y, like the Skolem function for y (
 effectively propositional logic using DPLL and substitution sets", 2010; Padon et al., "Paxos made EPR", 2017).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import lru_cache

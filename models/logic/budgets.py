@@ -4,8 +4,6 @@ The unit is that of Z3's `rlimit`. Loops in Python add what their steps cost in 
 written in seconds of work: so many units as a slow machine does in a second. No clock measures them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ A state gives a row of truth values of all atoms for each value of the variables
 the admitted ones is a set of atoms in which no admitted row agrees with that row. Sets of rows are the bits of an integer.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The disjunctions have fewer variables than the whole formula, and more of them share an atom that mentions these variables.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from itertools import product
 from math import prod

@@ -22,8 +22,6 @@ outputs miss the goal, and two premises say that the outer specification converg
 So all that the outer specification takes on trust from the inner one is that these steps do happen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

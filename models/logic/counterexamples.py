@@ -1,7 +1,5 @@
 """Counterexamples to induction: a small state in which all hypotheses hold, and a step after which the property does not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

@@ -6,8 +6,6 @@ block, like the context of `decimal`, since it would otherwise be an argument of
 The clock only ever stops the work. Budgets decide its result (budgets.py).
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

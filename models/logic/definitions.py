@@ -4,8 +4,6 @@ A proof knows such a sort only by its axioms, which are true for any number of e
 as a counterexample, a trace or TLC, gets exactly the defined ones. So no run has a quorum that is not a majority.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations, product

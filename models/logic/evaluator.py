@@ -9,8 +9,6 @@ of each relation in positive positions, and with the possible tuples under a neg
 true, that is, not certainly false.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Searches for runs that satisfy the assumptions of a theorem, without a script. The solver proposes, and `lassos` checks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import product

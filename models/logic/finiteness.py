@@ -12,8 +12,6 @@ A total is finite if finitely many of its terms are not 0. That proof may assume
 were declared before. sums.py has the other facts about totals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import lru_cache, partial
 from itertools import permutations

@@ -9,8 +9,6 @@ The script is written from the sentence, and is checked twice:
 The report names the first step that the specification refuses, whatever arguments the script has left open.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models.logic.evaluator import after, enabled, evaluate

@@ -4,8 +4,6 @@ A sort is a class: `class Node(Element)` declares it, and `Node` annotates the v
 formulas: `& | ~ >>` (implication), `== !=`, and `< <= > >=` for ordered sorts. Real also has `+ - *`.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

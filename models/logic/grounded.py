@@ -4,8 +4,6 @@ Quantifiers are expanded. A term is represented by its possible elements, each w
 equals it. Reals are not expanded, so a specification with clocks needs an SMT solver instead of a SAT solver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from fractions import Fraction
 from functools import lru_cache

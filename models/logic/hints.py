@@ -5,8 +5,6 @@ specification. A stale hint or a damaged file costs only time: an obligation tha
 it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

@@ -19,8 +19,6 @@
   previous point, and checks the others from the initial states.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import KW_ONLY, dataclass

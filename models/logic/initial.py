@@ -1,7 +1,5 @@
 """Initial states over given elements, found by repairing a state: the initial conditions almost define it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
 from itertools import product

@@ -1,7 +1,5 @@
 """The joint steps of a link (links.py): an action of the lower specification together with one of the upper."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

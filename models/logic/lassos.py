@@ -7,8 +7,6 @@ Clocks never return to an earlier value. So a cycle may also add the same amount
 proves that all rounds are alike in everything else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product

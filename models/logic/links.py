@@ -23,8 +23,6 @@ Trusted are the conditions on inputs. They say how the upper layer calls the low
 `kubeproof spec LINK` prints them. The upper witnesses run in the product, which shows that these conditions can be met.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import SimpleNamespace

@@ -17,8 +17,6 @@
 A function that is given for an action names those of the action's parameters that it needs.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ asserted for every constant, witness and value of a function. These assertions p
 may hold for all elements. What cannot be proven in this way is tried with Z3's model-based instantiation.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Mistakes that no single declaration reveals: foreign sorts and symbols, and whatever makes a proof vacuous."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations, product

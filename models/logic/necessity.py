@@ -1,7 +1,5 @@
 """Whether the hypotheses of a specification are more than labels: each has a mechanism, and each use a counterexample."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic.hypotheses import Hypothesis, select_named
 from kubeproof.models.logic.specification import Mutant, Property, Specification
 from kubeproof.models.logic.theorems import Theorem

@@ -1,7 +1,5 @@
 """Proof obligations: the formulas that must be proven for every property."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial

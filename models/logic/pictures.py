@@ -1,7 +1,5 @@
 """Prints counterexamples and runs, with a line for each element that the specification draws, or else the whole state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 from typing import Any

@@ -4,8 +4,6 @@ That is antecedent failure (Beer et al., CAV 1997). The premise of `a >> b` is a
 same. Each premise becomes one more property, that it is never true, which some run must violate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import takewhile

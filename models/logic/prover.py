@@ -1,7 +1,5 @@
 """Proves obligations, first with hints, and searches for a counterexample if no proof is found."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

@@ -34,8 +34,6 @@ An element is chosen by `exists`, some element satisfies the condition, and `kee
 The variables of a theorem keep their values throughout a run, so they are constants of each premise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache, partial
 from typing import Any

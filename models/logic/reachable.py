@@ -1,7 +1,5 @@
 """Searches for runs from an initial state that violate properties. Only the evaluator's replay of a run counts."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -7,8 +7,6 @@ More points do no harm, so a function or a size stands for all the values that i
 For an integer, the whole numbers around these points are tried. That is exact for the innermost variable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from itertools import combinations, pairwise, product

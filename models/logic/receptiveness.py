@@ -9,8 +9,6 @@ joint step is one of two kinds (Lynch and Tuttle, "An introduction to input/outp
     any other   It is proven: wherever the lower action is enabled and some step calls it, some step has all its conditions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

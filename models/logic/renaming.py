@@ -1,7 +1,5 @@
 """Rewrites the formulas of a specification into the vocabulary of another, so that a link (links.py) can run both together."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ proof shows that no action lacks the guard, but tells a user no more than the gu
 the guards of one step, and no other invariant or lemma. The hints record that. If they are missing, nothing is a restatement.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.logic.hints import Hints
 from kubeproof.models.logic.obligations import LEMMA, names_for
 from kubeproof.models.logic.specification import Kind, Property, Specification, Strength

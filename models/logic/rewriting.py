@@ -1,7 +1,5 @@
 """Substitution of variables and of updated symbols, by which formulas about the next state become formulas about this one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from functools import lru_cache

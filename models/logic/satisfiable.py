@@ -3,8 +3,6 @@
 Contradictory hypotheses prove everything; these checks detect them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

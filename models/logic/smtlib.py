@@ -1,7 +1,5 @@
 """Obligations as SMT-LIB, for other solvers: unsatisfiable if and only if the obligation holds."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.models.logic.obligations import Obligation

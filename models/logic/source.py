@@ -1,7 +1,5 @@
 """Invariants as Python source, to be pasted into a specification's file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import TypeGuard
 

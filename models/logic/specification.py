@@ -1,7 +1,5 @@
 """Specifications: state, actions, initial states, axioms and properties, with witnesses and mutants against vacuous proofs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The order in which proofs are tried: with hints, from few and from all hypotheses, by patterns and by models."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from itertools import zip_longest

@@ -5,8 +5,6 @@ needed to exclude the start of such a step, so that few are ever written out. Th
 It is a guess, which the prover must confirm.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import count

@@ -1,7 +1,5 @@
 """Concrete states, possibly partly unknown: finite universes, the tuples of each relation, the values of each function."""
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet

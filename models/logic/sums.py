@@ -18,8 +18,6 @@ A proof knows only these facts:
   those of their groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -4,8 +4,6 @@ A specification lists its redundant guards, each with a reason. For these a proo
 properties are mutated, too (weakening.py): a run of `never` should notice each that says less.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace

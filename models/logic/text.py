@@ -1,7 +1,5 @@
 """Formulas as text, for readers and for fingerprints."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 from kubeproof.models.logic.formulas import (

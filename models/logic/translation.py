@@ -4,8 +4,6 @@ Z3 identifies a function by its name. So each name gets a suffix for its kind, a
 or a word of SMT-LIB.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from fractions import Fraction
 from typing import Any

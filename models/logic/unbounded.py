@@ -1,7 +1,5 @@
 """Proves obligations with Z3, for any number of elements in every sort."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Runs of any actions over a few elements, as conditions for a solver: bounded model checking (Biere et al., TACAS 1999)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import combinations
 from math import prod

@@ -1,7 +1,5 @@
 """Checks that the assumptions of a theorem can be met, by states and by a run. Otherwise it would hold for no reason."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

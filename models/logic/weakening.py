@@ -5,8 +5,6 @@ relation of one variable, such as "the request is a removal". The history variab
 same ways, so that they record less of its premise, or more of its conclusion. teeth.py checks the mutants.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy

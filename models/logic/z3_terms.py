@@ -1,7 +1,5 @@
 """Z3 terms, created without the conversions of Z3's Python layer, which take longer than most proofs. Z3 still checks sorts."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What members do while their configuration changes: elections, replication, commitment and storage."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import (

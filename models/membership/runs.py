@@ -1,7 +1,5 @@
 """Runs that test the specification of membership: what must be possible, and what each guard and property prevents."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from kubeproof.models.logic import (

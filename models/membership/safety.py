@@ -3,8 +3,6 @@
 A lemma can only use what is declared before it, and some need the properties of leaders. So those stand in the middle.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.logic import (
     Formula,
     exists,

@@ -1,7 +1,5 @@
 """The volatile and the stored state of members, their configurations, and the history that the proof needs."""
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import DURABLE_LOG, ETCD_REORDERS_CHANGES
 from kubeproof.models.logic import (
     Element,

@@ -1,7 +1,5 @@
 """What the store does: transactions, reads, compactions and restarts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import (

@@ -1,7 +1,5 @@
 """The lemmas about revisions and compactions, and then the promised properties that they prove."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import (

@@ -1,7 +1,5 @@
 """The state of one member's store: its log, its records, its backend, and the history that the proof needs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What users, controllers and any number of garbage collectors do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS

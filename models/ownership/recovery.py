@@ -3,8 +3,6 @@
 The garbage collector has no resync (ResourceResyncTime is 0), so only a new leader makes up for a skipped event.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import CURRENT_CACHES

@@ -1,7 +1,5 @@
 """The witnesses and the counterexamples."""
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import UNDISTURBED_REMOVALS
 from kubeproof.models.logic import (
     Action,

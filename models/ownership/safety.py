@@ -1,7 +1,5 @@
 """What the garbage collector can delete. It decides by reads from the API server, so fencing would add nothing."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.api import NO_UNSAFE_DELETION

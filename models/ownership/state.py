@@ -1,7 +1,5 @@
 """The objects, what their clients know of them, and the requests in flight."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

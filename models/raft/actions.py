@@ -1,7 +1,5 @@
 """What Raft's members do: elections, replication, commitment, snapshots and restarts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import (

@@ -1,7 +1,5 @@
 """That Raft elects a leader and commits, once a quorum is responsive."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 A sync that creates three pods is three steps `create` in a row. Its requests are then in flight, also if it has yet to send them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.expectations import LASTING, OWN_CREATIONS

@@ -4,8 +4,6 @@ The last leader comes to rest with a current cache. By then it has the right num
 expiry wakes nobody. The resync repairs that.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import WORKLOAD_STAYS

@@ -1,7 +1,5 @@
 """What never happens to a ReplicaSet, how bad it can get, and what fencing would add."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.expectations import LASTING, OWN_CREATIONS

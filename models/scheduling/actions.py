@@ -1,7 +1,5 @@
 """What schedulers, the API server and users do."""
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import (
     NAMESPACES_CACHED,
 )

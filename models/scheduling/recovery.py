@@ -1,7 +1,5 @@
 """A pod that fits is bound: from any state thanks to the periodic flush of parked pods, and with fencing also without that."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Runs that must be possible, runs that must not be, and a run without each hypothesis."""
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import (
     KNOWN_OUTCOMES,
     LISTS,

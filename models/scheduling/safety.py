@@ -1,7 +1,5 @@
 """What never happens, how full a node can get, and what fencing would add."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import (

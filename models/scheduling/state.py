@@ -1,7 +1,5 @@
 """The pods and nodes, what each scheduler knows of them, and when pods fit on a node."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

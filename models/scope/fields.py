@@ -1,7 +1,5 @@
 """Lists what a specification makes of each field of the API types that it is about."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ as they are now would hide that. So each such guard is assumed, and a link prove
 row here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum
 from importlib import import_module

@@ -5,8 +5,6 @@ ends with a colon is the path to the next ones, as in "spec: parallelism complet
 below it. It has several rows if, say, its value is modelled and a hypothesis excludes changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

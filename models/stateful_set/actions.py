@@ -1,7 +1,5 @@
 """What users, the processes of the StatefulSet controller, the API server, kubelets and the garbage collector do."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

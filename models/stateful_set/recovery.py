@@ -4,8 +4,6 @@ The last leader comes to rest with a current cache. By then the pods are right, 
 claim wakes nobody. The resync repairs that. Nothing repairs two surplus pods that block each other.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import CURRENT_CACHES, WORKLOAD_STAYS

@@ -1,7 +1,5 @@
 """Runs of a StatefulSet: those that the release allows, and those that only a bug would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ The number of needless deletions has no bound in terms of leaders and faults, si
 its cache is stale. They are only confined to certain ordinals.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import FINAL_PHASES, LISTS, ONE_WRITER, WORKLOAD_STAYS

@@ -1,7 +1,5 @@
 """The state of a StatefulSet, of its pods and claims, and of the processes of its controller."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

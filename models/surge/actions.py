@@ -1,7 +1,5 @@
 """What users, the Deployment controller, ReplicaSets and kubelets do (pkg/controller/deployment)."""
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import COUNTED_PODS, OWN_SIZES
 from kubeproof.models.logic import ANY, Action, Boolean, Formula, Integer, forall, ite
 from kubeproof.models.surge.state import (

@@ -5,8 +5,6 @@ ReplicaSets are. So the sizes come to rest, and then the pods (by the theorem of
 controller with that cache would resize again, unless the rollout has ended.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models import replica_set as inner

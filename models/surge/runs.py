@@ -1,7 +1,5 @@
 """The runs that reach the bounds, and those that need a mistake or the lack of a hypothesis."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.models.hypotheses import COUNTED_PODS, KNOWN_OUTCOMES, LISTS, ONE_WRITER, OWN_SIZES

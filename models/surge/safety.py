@@ -4,8 +4,6 @@ Sizes that a cache has too high leave less room, so only a missed scale-up does 
 four ways to miss one.
 """
 
-from __future__ import annotations
-
 from kubeproof.models.hypotheses import COUNTED_PODS, FINAL_PHASES, OWN_PODS
 from kubeproof.models.logic import TRUE, Formula, forall
 from kubeproof.models.missed_writes import NOTHING_IS_MISSED

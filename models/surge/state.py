@@ -1,7 +1,5 @@
 """A Deployment, its ReplicaSets and their pods, and what each process of its controller knows of them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.environment import Environment

@@ -4,8 +4,6 @@ A node can lose its condition Ready or its taint at any time. That covers every 
 taints and evictions are requests here.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import TRUE, Action, Boolean, Formula, Real, exists, iff, ite

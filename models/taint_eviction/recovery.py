@@ -4,8 +4,6 @@ The node lifecycle controller looks at all nodes every five seconds. The evictio
 resync brings back an eviction that it has dropped.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import ENABLED, Formula, Liveness, exists, forall, iff, ite, number, those

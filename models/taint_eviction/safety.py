@@ -1,7 +1,5 @@
 """Which pods are never evicted, how many an eviction can hit, and what UIDs and fencing would add."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.hypotheses import ONE_WRITER

@@ -1,7 +1,5 @@
 """What the proof of a design takes for granted. Each result names the assumptions that its design can be affected by."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models.logic.hypotheses import Hypothesis

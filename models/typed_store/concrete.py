@@ -1,7 +1,5 @@
 """Evaluates the terms of a design on concrete objects. It shares no code with the encodings for the solver."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """A design: the kinds, decisions and properties that a user declares, and the decisions of its environment."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace

@@ -5,8 +5,6 @@ then repeated without them: here for properties, and in convergence/favours.py f
 program must do, and which line declares it. assumptions.py has the differences that no declaration can remove.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The kinds of objects in a design: their fields, what users may do to them, and where a real cluster has them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """What the search and the prover read off a finished design: all its steps, and which of them change which field."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 

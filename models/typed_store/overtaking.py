@@ -8,8 +8,6 @@ No finalizer is safe from that, so as a step of the store it would be the counte
 their authors can fix. Instead, a proof is repeated with these steps. Only if that fails does it rest on `atomic_removals`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 

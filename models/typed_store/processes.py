@@ -5,8 +5,6 @@ because processes restart, leaders overlap and requests arrive late. A reader mu
 search/one_process.py has the same rules for the solver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

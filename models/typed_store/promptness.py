@@ -5,8 +5,6 @@ lags, a request is late, or a former leader goes on. So a run without a fault is
 have read, and the responses to their earlier writes, are still current at each write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The `do` of a decision. It records the calls of the user's function, which runs once, with variables instead of objects."""
 
-from __future__ import annotations
-
 import inspect
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping

@@ -4,8 +4,6 @@ Several writes often have the same flaw, and a counterexample shows only one. So
 remedies are tested on the counterexample that remains, or on the step for which the proof fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -4,8 +4,6 @@ It is the plainest statement of what a design means, and shares no code with the
 finds is repeated here before it is reported, and a test compares this store with the reference's API server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import product

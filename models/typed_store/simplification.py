@@ -1,7 +1,5 @@
 """Replaces a counterexample by one that is easier to believe and to read. The solver returns just any of the shortest runs."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ the typed store, which takes a decision and its arrival as one step, can take th
 api.py does not know the contents of a version. A test compares those with the reference's API server instead.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.models.api import After, Version, api, decided_on, deletes, ended, name, over, overtaken, uid, written

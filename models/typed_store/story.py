@@ -1,7 +1,5 @@
 """Tells a run of a design as requests: who has written what, and which stale versions it had read."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

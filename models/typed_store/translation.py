@@ -1,7 +1,5 @@
 """Translates the terms of a design to Z3, for the search and for the prover. Each has its own encoding of values."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 

@@ -7,8 +7,6 @@ by following the assignments, so a field that only copies an absent one is absen
 The same facts are applied to each comparison, since a misspelt text or a forgotten `users=` disables only a part of a property.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Most bugs are shallow, and a proof that fails takes longest, so a short search c
 so the outcome is the same on every machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 
 from kubeproof.models.typed_store.decisions import Property, Step

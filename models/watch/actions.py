@@ -1,7 +1,5 @@
 """What members, watchers, streams and clients do, and the bugs of older releases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

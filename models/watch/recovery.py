@@ -1,7 +1,5 @@
 """That a watcher gets its events in the end, unless a compaction overtakes it."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic import (
     Formula,
     Liveness,

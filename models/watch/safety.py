@@ -1,7 +1,5 @@
 """The lemmas about sent and unsent events, and then the promised properties that they prove."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic import (
     Formula,
     exists,

@@ -1,7 +1,5 @@
 """The state of members, their watchers, the streams and the clients."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

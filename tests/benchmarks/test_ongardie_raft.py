@@ -1,7 +1,5 @@
 """The benchmark's model of ongardie's raft.tla has the states that others have counted, and its servers are interchangeable."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations

@@ -1,7 +1,5 @@
 """Every row of the catalogue names code that is there, and no two rows use a name twice."""
 
-from __future__ import annotations
-
 from collections import Counter
 from importlib import import_module
 

@@ -5,8 +5,6 @@ With a COUNT of 1, it also prints the damaged file and the whole output. Run `ma
 the budget of a seed.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import sys

@@ -1,7 +1,5 @@
 """The ways in which a file is damaged: by a slip of the hand in its structure, or by a lost or mangled part of its text."""
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

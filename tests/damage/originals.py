@@ -3,8 +3,6 @@
 An original that violates a property is worth most, since a damaged copy of it must not pass in silence.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """No damaged input causes an internal error, endless work, a silent pass or a leak. Planted mistakes show that each is found."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

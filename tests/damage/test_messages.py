@@ -1,7 +1,5 @@
 """A bad path, a number out of range or an invisible character gets the exit code 3, and a line that says what is expected."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.commands import run

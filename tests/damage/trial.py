@@ -4,8 +4,6 @@ All seeds of a campaign run in one process, since a fork would cost more than mo
 network nor start a program: a damaged file may name any host.
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import os

@@ -1,7 +1,5 @@
 """A small specification to try liveness on: a worker that may crash, with a queue of jobs."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 from kubeproof.models.logic import ANY, Action, Element, Liveness, Specification, exists, forall, those

@@ -1,7 +1,5 @@
 """A small specification to try the language on: one lock, which members ask for and give back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

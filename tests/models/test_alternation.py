@@ -1,7 +1,5 @@
 """The EPR check: known cycles are found and shown, and what only looks like one is none."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.models.logic import Element, Formula, Specification, exists, forall, ite

@@ -1,7 +1,5 @@
 """Runs that break a sentence in plain words: they find weak guards and weak formulas, and are not impossible by a typo."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.proofs.describe import compare_with_release

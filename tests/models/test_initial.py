@@ -1,7 +1,5 @@
 """Initial states are found by mending, for every specification; where there is none, that is told."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.models import catalogue

@@ -1,7 +1,5 @@
 """What means nothing is refused where it is written, and the message says what to write instead."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The rule for links on a small example, and the links and hypotheses that ship."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

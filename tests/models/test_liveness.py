@@ -1,7 +1,5 @@
 """Theorems of liveness: their results, planted bugs with lassos, vacuity, sizes, and mistakes in declarations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Every check of a specification finds what was planted for it, and nothing in a good one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The proof rule against an explicit search for fair cycles, on random systems with random proofs."""
 
-from __future__ import annotations
-
 import random
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Readers of the same formula agree: the compiled evaluator, a naive one, SAT over a few elements, and Z3."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from itertools import combinations, product
 from typing import Any

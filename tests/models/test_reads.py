@@ -1,7 +1,5 @@
 """Linearizable reads: what breaks them, and that they stand on what raft.py proves."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

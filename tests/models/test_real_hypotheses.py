@@ -4,8 +4,6 @@ Each test is named after its hypothesis, or after what a property's sentence exe
 statuses of pods and nodes.
 """
 
-from __future__ import annotations
-
 import itertools
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta

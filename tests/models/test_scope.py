@@ -1,7 +1,5 @@
 """Each field of the API and each guard that reads the store is accounted for (models/scope)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The specifications that ship: their mutants fail, and their declarations are right. `verify --shipped` proves them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

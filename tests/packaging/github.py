@@ -1,7 +1,5 @@
 """Runs a composite action as a runner of GitHub does. Only the steps with `uses`, which are GitHub's own, are replaced."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

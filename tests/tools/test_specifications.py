@@ -1,7 +1,5 @@
 """The pages of the site state the claims and assumptions of the specifications, and `kubeproof spec` has the rest."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from dataclasses import replace

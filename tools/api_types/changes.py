@@ -1,7 +1,5 @@
 """Compares two schemas, so that whoever adds a release knows which kinds and fields need a decision."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Turns comments of Go sources into the descriptions that Kubernetes' OpenAPI documents have (kube-openapi, pkg/generators)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

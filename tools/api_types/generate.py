@@ -11,8 +11,6 @@ Struct tags contain the names in JSON, protobuf numbers and patch strategies, ma
 There, types.py describes the fields of types.json, descriptions.py those of the other file.
 """
 
-from __future__ import annotations
-
 import bz2
 import json
 import re

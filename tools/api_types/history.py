@@ -5,8 +5,6 @@ Give it the folder of k8s.io/api for each release from 1.25 on, as `go mod downl
     python -m tools.api_types.history API_FOLDER...
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads the fields of a Go struct, and finds those that JSON has, by the rules of encoding/json (encode.go, typeFields)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@
 For each struct of a pod template it lists the fields in their order: name in Go, name in JSON ("" for an embedded struct), type.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -7,8 +7,6 @@ The second has the elector of the API server's own election controller. Its rene
 Lease. Unlike that of a scheduler, it then starts again under the same identity.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

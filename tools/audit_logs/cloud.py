@@ -1,7 +1,5 @@
 """The simulated cloud with a real cloud-controller-manager, built from tools/real_cluster/cloud_manager/."""
 
-from __future__ import annotations
-
 from contextlib import ExitStack
 from functools import cached_property
 from threading import Thread

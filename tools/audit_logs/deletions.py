@@ -4,8 +4,6 @@ Each case has its own namespace. The user `builder` creates the objects, `alice`
 harmless at about the same time. So the tests of `check --object` know whom to expect without reading the log.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import subprocess

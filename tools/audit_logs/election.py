@@ -3,8 +3,6 @@
 Three schedulers compete for a Lease. The first leader is killed, and the second one releases the Lease as it shuts down.
 """
 
-from __future__ import annotations
-
 import gzip
 import signal
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 A scheduler is paused until a standby has taken its Lease. It then resumes, and writes a pod before it notices.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import signal

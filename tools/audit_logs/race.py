@@ -4,8 +4,6 @@ An API server calls its webhooks after it has read the object, and before it wri
 then, it handles the request again for the new one. So a request without a precondition acts as if it had arrived that late.
 """
 
-from __future__ import annotations
-
 import socket
 import time
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Runs scenarios in a real cluster, one after the other, and cuts their events out of its audit log."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """Stands between an API server and etcd, so that a write can be applied although its request times out."""
 
-from __future__ import annotations
-
 import socket
 import time
 from contextlib import suppress

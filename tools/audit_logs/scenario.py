@@ -1,7 +1,5 @@
 """Reads the files of plans/."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path

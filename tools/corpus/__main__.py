@@ -11,8 +11,6 @@ The exit code is 1 if the reference has differed or crashed, if many cases were 
 replace the corpus.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import sys

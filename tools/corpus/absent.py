@@ -3,8 +3,6 @@
 Random edits rarely arrive at a ready pod or a finished Job, and most of a controller's work only begins there.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from random import Random

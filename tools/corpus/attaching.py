@@ -1,7 +1,5 @@
 """The moves around attachments: those of a storage driver's attacher, of kubelets, and of pods that change their node."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 

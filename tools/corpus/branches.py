@@ -1,7 +1,5 @@
 """Records which way each condition in some modules goes, and lets some of them go the other way."""
 
-from __future__ import annotations
-
 import ast
 import operator
 import re

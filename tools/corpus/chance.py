@@ -4,8 +4,6 @@ Real programs choose other names, take time, start at another moment, and have r
 that has no single right answer. A reversed condition, on the other hand, should change a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

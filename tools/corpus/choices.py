@@ -1,7 +1,5 @@
 """Prefers the choices that have paid so far, since most random changes are invalid or change nothing."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping
 from random import Random

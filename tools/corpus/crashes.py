@@ -1,7 +1,5 @@
 """Turns an exception of the reference, or work without an end, into a Crash that names its place."""
 
-from __future__ import annotations
-
 import re
 import signal
 import traceback

@@ -4,8 +4,6 @@ Which actions make sense depends on the state of the cluster, and that is known 
 *tasks* in place of actions. A task is a series of alternatives, which are drawn and tried until one has an effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from random import Random
 

@@ -9,8 +9,6 @@
 So the search also keeps cases in which a number is not zero, and in which two objects are in different states.
 """
 
-from __future__ import annotations
-
 import ast
 import operator
 from collections.abc import Callable, Iterable

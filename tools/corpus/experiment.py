@@ -1,7 +1,5 @@
 """Runs actions on the reference, omits those that are of no use, and notes the goals that the others reach."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Generates the cases of a family: it searches, chooses and reduces."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from math import ceil
 from typing import NamedTuple

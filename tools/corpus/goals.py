@@ -11,8 +11,6 @@
 | `occasion` | a timer or a refusal after some change |
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from math import log2
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 A namespace keeps most objects apart. Whatever reaches beyond it must carry `zzns`, which stands for the case's namespace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The steps of `make corpus` for one family. Each prints what it has found, and returns whether all is well."""
 
-from __future__ import annotations
-
 import gzip
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Reads the two files that are written by hand: the first objects of each family, and the alphabets of fields."""
 
-from __future__ import annotations
-
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any

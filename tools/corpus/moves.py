@@ -1,8 +1,6 @@
 """Draws what a user does next in an experiment. These moves apply to every kind; absent.py, attaching.py and placing.py have
 the others."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from random import Random

@@ -1,7 +1,5 @@
 """Makes the actions that create an object, or that turn its present form into another."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Action, Create, Object, Patch

@@ -3,8 +3,6 @@
 Most of a scheduler's code runs only for a pod that some plugin rejects on every node, which random edits rarely achieve.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from random import Random
 

@@ -4,8 +4,6 @@ The reference does one thing after the other, and always in the same order. Kube
 and runs a case beside dozens of others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, cast

@@ -4,8 +4,6 @@ An object has thousands of possible fields, of which a controller reads dozens. 
 note each access, also to a field that they lack. The moves then change these fields, and set them to the compared values.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from functools import cache

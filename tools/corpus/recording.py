@@ -7,8 +7,6 @@ Some races always go one way with kube-apiserver, and the other way with the ref
 uses. So each case is also *rehearsed* twice: the real components run it against that server.
 """
 
-from __future__ import annotations
-
 import subprocess
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence

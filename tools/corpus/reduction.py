@@ -5,8 +5,6 @@ has grown over generations of copies, and it refers to objects that exist only w
 omits one step, action or field after the other.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from itertools import islice

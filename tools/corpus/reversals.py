@@ -4,8 +4,6 @@ Each attempt costs a run. After the first cases, only branches remain that matte
 in groups. A group is halved only if it changes something, as in the pooled testing of samples.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from math import sqrt

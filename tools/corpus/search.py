@@ -1,7 +1,5 @@
 """Runs candidates on the reference, and keeps each that reaches a new goal, as a coverage-guided fuzzer does."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from random import Random

@@ -4,8 +4,6 @@ Reducing a case costs dozens of runs, so it comes after the choice. A case for a
 cover much remain long enough to show how the features of a component work together.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter
 from collections.abc import Collection, Sequence

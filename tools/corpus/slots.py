@@ -3,8 +3,6 @@
 What is learned about a slot holds wherever its type occurs. So what the scheduler reads of a pod is also varied in a template.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from typing import NamedTuple

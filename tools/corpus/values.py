@@ -3,8 +3,6 @@
 Nothing here knows what is valid. The reference's API server decides that, and a move that it rejects is drawn again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any

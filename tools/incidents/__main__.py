@@ -6,8 +6,6 @@ OUT gets `logs/` and `truth.ndjson`.
 The seeds 0 to 2 together have every fault and every ending, and so have 3 to 5, and so on.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from random import Random

@@ -3,8 +3,6 @@
 Their configuration files are also the input of the predictions, unchanged.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 from pathlib import Path

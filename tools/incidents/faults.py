@@ -1,7 +1,5 @@
 """The faults of random incidents. Each is a function that injects it into a healthy control plane, and returns its repair."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from functools import partial

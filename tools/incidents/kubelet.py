@@ -1,7 +1,5 @@
 """Stands in for the kubelet: it restarts a static pod that exits or fails its probes, which are those of kubeadm 1.34."""
 
-from __future__ import annotations
-
 import random
 import signal
 import time

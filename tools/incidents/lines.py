@@ -1,7 +1,5 @@
 """Reads the times of the recorded logs. It shares no code with `check`, whose tests cut the logs at these times."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -6,8 +6,6 @@ It needs etcd 3.4 or later, etcdctl, the components of Kubernetes, kubectl, hapr
 single_faults.py has the rows. OUT gets `logs/` and `truth.ndjson`.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator
 from contextlib import ExitStack, closing

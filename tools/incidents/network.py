@@ -3,8 +3,6 @@
 The namespaces have no names, so they vanish with their processes.
 """
 
-from __future__ import annotations
-
 import socket
 import subprocess
 from collections.abc import Mapping, Sequence

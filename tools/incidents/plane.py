@@ -3,8 +3,6 @@
 It is wired as by kubeadm: each component uses only the next one on its machine.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

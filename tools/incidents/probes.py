@@ -1,7 +1,5 @@
 """The client that records what works. Each probe has a thread, so that one which hangs delays no other."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """The rows of the matrix: lasting faults of the node that has all leaders, each with the step of a story that says it."""
 
-from __future__ import annotations
-
 import json
 import signal
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ Stack traces lose the folders of the machine that built the program. The invento
 dropped, and so is what follows the end of the record. Of a probe's equal results in a row, only the first and the last stay.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterable, Iterator

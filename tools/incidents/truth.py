@@ -1,7 +1,5 @@
 """The record of what was done to a control plane and of what worked. Nothing in it comes from a component's log."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lists every documented bug, with the scenarios and simulations that find it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.catalogue import load_known_bugs

@@ -1,7 +1,5 @@
 """Lists every command, in the words of `--help`."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

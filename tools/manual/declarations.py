@@ -1,7 +1,5 @@
 """Tabulates the ids that the specifications declare, for the glossary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.proofs.chain import list_hypotheses

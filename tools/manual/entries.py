@@ -1,7 +1,5 @@
 """Writes the keys of each entry of kubeproof.toml, and the files of each command, from the source."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Describes what ties each specification to the release, for its page on the site and for the lookup."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

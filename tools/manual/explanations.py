@@ -12,8 +12,6 @@ The texts are Markdown, and their links start from docs/generated/. tests/confor
 print an id that nothing explains.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Lists the failures, with the commands that can model each."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.settings.failures import FAILURES, MANIFESTS, OUTAGES, SEARCH, SIMULATION, SWEEP
 from tools.manual.markdown import code, table
 

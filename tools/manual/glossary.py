@@ -3,8 +3,6 @@
 A line is an entry of cli/manual.py. The lines are sorted, so that two changes of different ids merge.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -3,8 +3,6 @@
 promises.py derives its answers from them. All is about the default release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Lists the guarantees of Kubernetes that any command checks, each once."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Lists the ids that results print and that no other table has, so that `kubeproof help` and the site's search find them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Writes the tables of docs/generated/harness-limits.md from the declarations of the harnesses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

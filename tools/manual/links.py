@@ -1,7 +1,5 @@
 """Draws the graph of all specifications for their index, and lists their links and hypotheses for the glossary."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.proofs.chain import list_hypotheses

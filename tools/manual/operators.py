@@ -1,7 +1,5 @@
 """Gives an example of each fault of `kubeproof operator`, in the words of its results."""
 
-from __future__ import annotations
-
 from typing import get_args
 
 from kubeproof.conformance.operators.harness.faults.faults import describe

@@ -1,7 +1,5 @@
 """Writes the tree of docs/generated/packages.md from the docstrings of the packages."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

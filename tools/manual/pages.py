@@ -1,7 +1,5 @@
 """Assembles the lookups from their templates and their tables."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from functools import cache, partial

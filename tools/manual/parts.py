@@ -1,7 +1,5 @@
 """The table of how each part of the control plane is verified. Its rows are in conformance/commands/verify/components.py."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.commands.verify.components import COMPONENTS, Component, Missing

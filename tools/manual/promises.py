@@ -14,8 +14,6 @@ A theorem or a rule that is relative to a cache (strengths.py) cannot back a pro
 A belief that Kubernetes' documentation denies is *not promised*. It has no row in the tables.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """Tabulates the properties that are too many for a page. The glossary explains each, and their lookup has only the ids."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -3,8 +3,6 @@
 `python -m tools.manual.python` prints the list that tests/public_names.txt pins.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from enum import Enum

@@ -1,7 +1,5 @@
 """The faults, options and properties of simulated Raft, as the manual lists them."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.simulation.options import DEFAULTS
 from kubeproof.conformance.systems.raft.trace import PROPERTIES
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS

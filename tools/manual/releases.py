@@ -1,7 +1,5 @@
 """Writes the tables of docs/generated/releases.md from impl/release.py and impl/feature_gates.tsv."""
 
-from __future__ import annotations
-
 from kubeproof.impl.feature_gates import Decision, load_gates
 from kubeproof.impl.release import KNOWN, SUPPORTED, Behaviour, Release
 from tools.manual.markdown import code, table

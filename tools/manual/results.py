@@ -1,7 +1,5 @@
 """Generates the tables of docs/generated/results.md from the types of results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from types import NoneType, UnionType
 from typing import Any, Union, get_args, get_origin

@@ -1,7 +1,5 @@
 """Turns the rows of the generated tables into entries of the glossary, so that a page and `kubeproof help` say the same."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

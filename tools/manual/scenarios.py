@@ -1,7 +1,5 @@
 """Lists the scenarios that ship, and the properties of their models."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from functools import cache

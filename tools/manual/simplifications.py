@@ -1,7 +1,5 @@
 """Writes the tables of docs/generated/simplifications.md from the declarations of the searches."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from itertools import groupby

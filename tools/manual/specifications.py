@@ -1,7 +1,5 @@
 """Describes the specifications in Markdown. Only the site has these pages (tools/site)."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -4,8 +4,6 @@ A rule of the second kind is silent when a controller acts on an old cache, so i
 No rule declares its strength, since that could be wrong. It follows from the members of `History` that the rule's code can reach.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Iterator
 from functools import cache, cached_property, partial

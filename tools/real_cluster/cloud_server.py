@@ -1,7 +1,5 @@
 """Serves the simulated cloud to the provider of cloud_manager/, on loopback."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from http import HTTPStatus

@@ -3,8 +3,6 @@
 The components have the users that kubeadm gives them, and each controller has its own service account.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import time

@@ -1,7 +1,5 @@
 """Connects the reference's clients, such as its kubelets and informers, to a real API server."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Runs generated plans side by side in one real cluster. Each has its own namespace, and they share the nodes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Compares the facts of two releases, with a line for each change."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import groupby
 

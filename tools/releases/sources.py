@@ -4,8 +4,6 @@ Kubernetes checks in its gates, discovery, OpenAPI and roles as generated files,
 So nothing needs to be compiled or started.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

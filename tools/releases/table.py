@@ -5,8 +5,6 @@
 It prints the gates that need a decision.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise

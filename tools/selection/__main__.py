@@ -1,7 +1,5 @@
 """The command of `make test-changed` and `make test-record`."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

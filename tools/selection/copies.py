@@ -4,8 +4,6 @@ Copying opens every file, so such a test would run after every edit. Instead, th
 opens, under the same relative paths as the checkout.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Chooses the tests to run first where the record cannot tell what an edit reaches."""
 
-from __future__ import annotations
-
 import ast
 import os
 import subprocess

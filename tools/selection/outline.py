@@ -3,8 +3,6 @@
 Names are dotted and absolute, without `kubeproof.`: the constant `LIMIT` of impl/raft/log.py is `impl.raft.log.LIMIT`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from copy import copy

@@ -1,7 +1,5 @@
 """Measures the processor time of a test, with that of the programs which it uses."""
 
-from __future__ import annotations
-
 import os
 import time
 from contextlib import suppress

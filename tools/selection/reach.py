@@ -4,8 +4,6 @@ The body of a function reaches the tests that have executed it. But nothing reco
 followed by name: to the constants that are made from them, and in the end to the functions that use them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import PurePosixPath

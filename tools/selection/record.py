@@ -3,8 +3,6 @@
 A record describes contents, and not commits. So it stays right after a rebase, and in another clone.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

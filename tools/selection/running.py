@@ -1,7 +1,5 @@
 """Runs pytest on the cases that are due, and adds their results to the record. The two talk through files in a folder."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

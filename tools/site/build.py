@@ -1,7 +1,5 @@
 """Runs Zensical on a temporary copy of the pages."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

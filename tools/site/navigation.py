@@ -1,7 +1,5 @@
 """Derives the site's menus from the index of the manual: a tab for each heading, and an entry for each item of its list."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Copies the pages that can be reached from the README, and adapts their Markdown from that of code hosts to Zensical's."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """A real cloud-controller-manager in the surroundings that a trace of controllers assumes: three nodes and their instances."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from contextlib import ExitStack

@@ -3,8 +3,6 @@
 python -m benchmarks.upstream_coverage.cloud.findings
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack
 from queue import Queue

@@ -3,8 +3,6 @@
 After each step, the nodes, the Services, the routes and load balancers, and the set of calls that change those must agree.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Iterator

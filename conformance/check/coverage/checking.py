@@ -1,7 +1,5 @@
 """Checks the claims about the real traces of a specification, in the way that `kubeproof check --spec` checks a user's."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Sequence

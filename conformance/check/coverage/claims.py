@@ -1,7 +1,5 @@
 """Reads what traces/specifications/NAME.yaml claims about the real traces of a specification, and counts what is covered."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from fnmatch import filter as filter_names
 from pathlib import Path

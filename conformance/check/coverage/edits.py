@@ -1,7 +1,5 @@
 """Makes a wrong trace from a recording, by a few declared changes of its JSON lines."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

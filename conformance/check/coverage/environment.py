@@ -6,8 +6,6 @@ step. A mapping is about one workload, and so the log must be. The API server is
 rejections.py map its steps.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 These are the requests of controllers that admission has forbidden, and the calls to the cloud that only an Event reports.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -6,8 +6,6 @@ As in `kubeproof explore --refines`, each step is checked with what its member k
 An edit changes a step after the digests have confirmed the run, and the same mapping and checker decide about it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import lru_cache

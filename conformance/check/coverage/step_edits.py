@@ -1,7 +1,5 @@
 """Makes a wrong step of a Raft member from a replayed one, by setting fields of what it has held, received or sent."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any, NamedTuple, get_type_hints

@@ -4,8 +4,6 @@ The specifications of controllers assume that by guards such as `new_pod` and `e
 their mappings lack such versions, so these are taken from the history. Objects are named by their UIDs.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Each module has the sorts, the state, the actions and the safety properties that
 leaders and late requests. Nothing here is proven or in the catalogue, and nothing here may change.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 
 from kubeproof.models.logic.specification import Specification

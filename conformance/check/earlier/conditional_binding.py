@@ -1,7 +1,5 @@
 """The earlier vocabulary of `conditional_binding`, for stored traces only."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, forall

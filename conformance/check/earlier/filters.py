@@ -1,7 +1,5 @@
 """The earlier vocabulary of `filters`, for stored traces only."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic import ANY, Action, Element, Formula, Specification, forall
 
 

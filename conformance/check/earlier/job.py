@@ -1,7 +1,5 @@
 """The earlier vocabulary of `job`, for stored traces only."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic import Action, Element, Formula, Specification, exists, forall
 
 

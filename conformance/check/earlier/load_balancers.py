@@ -1,7 +1,5 @@
 """The earlier vocabulary of `load_balancers`, for stored traces only."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic import ANY, TRUE, Action, Element, Specification, forall, ite
 
 

@@ -1,7 +1,5 @@
 """The earlier vocabulary of `scheduling`, for stored traces only."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The earlier vocabulary of `stateful_set`, for stored traces only."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.models.logic import Action, Element, Formula, Specification, exists, forall, iff

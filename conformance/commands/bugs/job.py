@@ -1,7 +1,5 @@
 """The jobs of `kubeproof bugs`. scenarios/track_record.py explores each bug's scenario with it and without it."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.commands.bugs.options import BugOptions

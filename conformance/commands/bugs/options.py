@@ -1,7 +1,5 @@
 """The options of `kubeproof bugs`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options
 
 

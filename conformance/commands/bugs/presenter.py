@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof bugs`: whether a documented bug was found, and how."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Self

@@ -1,7 +1,5 @@
 """Says what to do about a violation or a gap for which the checker of the trace has no advice of its own."""
 
-from __future__ import annotations
-
 import os
 
 from kubeproof.conformance.commands.check.writes import POLICY, needs_policy

@@ -1,7 +1,5 @@
 """Lays out the evidence of a finding as the places and steps of a problem. The checker's `citation` says what its evidence is."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

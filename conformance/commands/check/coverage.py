@@ -1,7 +1,5 @@
 """Says what was checked of a trace, and the most important things that were not."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

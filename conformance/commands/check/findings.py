@@ -1,7 +1,5 @@
 """Makes problems of what the checker of a trace has found: violations, hazards, doubts and gaps. One cause is one problem."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 
 from msgspec import structs

@@ -1,7 +1,5 @@
 """Tells hazards from violations, for the first word of `check` and `replay`. The verdict is `violated` for both."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.conformance.catalogue import SWEEP

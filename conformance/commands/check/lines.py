@@ -1,7 +1,5 @@
 """Reads lines of a checked input again, for the diagnosis and the page. They may have confidential values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 

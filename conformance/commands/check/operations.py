@@ -1,7 +1,5 @@
 """Lays out the conflicting operations of a client history as bars, for the page."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.run.results.details.check import CheckDetails

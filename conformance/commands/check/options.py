@@ -1,7 +1,5 @@
 """The options of `kubeproof check`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import structs

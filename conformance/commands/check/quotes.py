@@ -5,8 +5,6 @@ quoted whole. Any other JSON may have a Secret or a value of etcd, so only the f
 that is neither, nor the line of a logger, may be a part of anything, and is not quoted.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

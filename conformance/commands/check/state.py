@@ -1,7 +1,5 @@
 """Turns the state of a control plane into the problems with which a result opens: its outages, and what is down at the end."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """The job and the presenter of `kubeproof check --object`, which tells the story of one object instead of checking the logs."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

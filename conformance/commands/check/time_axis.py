@@ -5,8 +5,6 @@ as a leadership, and marks for events such as a crash. This module has the write
 sentences. It reads ordinary lines again, so that a click on the page can quote them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

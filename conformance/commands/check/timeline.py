@@ -3,8 +3,6 @@
 If a property is violated, the table has only the other changes of leader. Otherwise the events are the answer, so it has all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Checks the trace of a whole cluster. Its checker is that of `conform cluster`, and so no format of check/."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.commands.check.options import CheckOptions

@@ -1,7 +1,5 @@
 """Tells what became of the writes of controllers in an audit log, and how to compare more of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec.structs import astuple

@@ -4,8 +4,6 @@ Both get the same event in the same state, for every state that a scenario reach
 messages and reach the same state. scenarios/compare.py does that.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """Chooses how a Raft library is compared with the reference: in every state, by its messages, or along random walks."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.compare.options import CompareOptions
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job

@@ -1,7 +1,5 @@
 """The options of `kubeproof compare`."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubeproof.conformance.commands.options import (

@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof compare`: its differences, grouped by the fields that differ."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

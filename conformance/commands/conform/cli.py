@@ -1,7 +1,5 @@
 """`kubeproof conform`: tests a real cluster, controller manager, scheduler, API server, store or elector, such as a fork."""
 
-from __future__ import annotations
-
 import click
 
 from kubeproof.conformance.cli.command import Group, point_to_manual

@@ -1,7 +1,5 @@
 """Quotes the Runs that the tests of `kubeproof conform` have written."""
 
-from __future__ import annotations
-
 from msgspec import structs
 
 from kubeproof.conformance.commands.check.quotes import quote_lines

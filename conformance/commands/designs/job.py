@@ -1,7 +1,5 @@
 """The jobs of an entry of `designs`: those of `prove`, `explore` and `check --spec` for the same file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain
 

@@ -1,7 +1,5 @@
 """The options of an entry of `designs`."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubeproof.conformance.commands.options import Assignments, Options, Seconds

@@ -1,7 +1,5 @@
 """The options of `kubeproof failover --lease`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.commands.timers import CLOCK_RATIO, LEASE, RENEW, RETRY
 

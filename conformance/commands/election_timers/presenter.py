@@ -4,8 +4,6 @@ The table has a row for each way in which a leader can fail, such as a crash or 
 afterwards, and whether two can be active at the same time. systems/election/failover_time.py computes these times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Says what to do about a violation that a search has found. That depends on whose system was explored, and why."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES
 from kubeproof.conformance.report.opening import point_to_help
 from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, ExploredScenario

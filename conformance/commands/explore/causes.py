@@ -1,7 +1,5 @@
 """Tells the hazards that searches have reached by their causes, each with its answer and the fixes that were tried."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple, TypeGuard

@@ -1,7 +1,5 @@
 """Says what a search has covered: the properties that hold, the steps that it has compared, and what it has not reached."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.commands.explore.failover_bounds import is_failover

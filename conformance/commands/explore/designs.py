@@ -1,7 +1,5 @@
 """Presents the exploration of a design: each violation with whether it needs a fault, and what to write for an empty pass."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from msgspec import structs

@@ -1,7 +1,5 @@
 """Says in words how far a search of a failover has gone: its sizes, its bounds, and the kinds of fault that it has not tried."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.commands.explore.failover_claims import GUARANTEES

@@ -1,7 +1,5 @@
 """Says in words what a search of a failover has established: the guarantees that hold, and what faults can and cannot do."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

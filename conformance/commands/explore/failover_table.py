@@ -4,8 +4,6 @@ Each pair of a workload and a fault is one exploration, which lists the hazards 
 Kubernetes allows, such as more pods than replicas. Workloads that have a hazard under the same faults share a row.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 

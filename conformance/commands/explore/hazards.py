@@ -1,7 +1,5 @@
 """Selects the hazards in the result of an exploration."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.commands.explore.causes import Reached

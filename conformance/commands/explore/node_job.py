@@ -1,7 +1,5 @@
 """The jobs of `kubeproof explore --node` that take long runs: without a scenario, or with `--walks`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof explore --node` without a scenario, and that of its long runs with `--walks`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec import structs

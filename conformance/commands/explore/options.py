@@ -1,7 +1,5 @@
 """The options of `kubeproof explore`."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 import msgspec

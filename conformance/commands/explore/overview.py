@@ -4,8 +4,6 @@ Every pair of a workload and a fault is a cell of the table, and one exploration
 dozens of results, the user gets each hazard and each distinct failure once, and a table of where they occur (failover_table.py).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

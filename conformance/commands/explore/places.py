@@ -1,7 +1,5 @@
 """Finds the lines of a user's files that a finding of a search concerns: its property, and its workloads."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

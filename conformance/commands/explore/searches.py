@@ -1,7 +1,5 @@
 """Formats what `kubeproof explore failover` has made of a user's files: its searches, their sizes, and what they lack."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.explore.failover_bounds import has_second_delay, is_open, read_settings

@@ -3,8 +3,6 @@
 A size of 0 switches something off or lifts a limit, so it is no bound. The sizes of a user's model keep their names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from msgspec import UNSET

@@ -1,7 +1,5 @@
 """Runs the search of the terminal for the page for stepping, so that both give the same answer for a hazard."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Makes the problems of a search that has failed: violated properties, forbidden hazards, and rejected steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec import UNSET, structs

@@ -1,7 +1,5 @@
 """Turns the failures of one cluster into problems. Outages that need the same change have one cause, and share a block."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from math import inf

@@ -4,8 +4,6 @@ Programs get one result for each failure. People get one table for each cluster.
 `failover` of `explore`, and the timers are checked by election_timers/. Those are imported only on use, so that this starts fast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import ExitStack
 from typing import Any

@@ -1,7 +1,5 @@
 """The options of `kubeproof failover`."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kubeproof.conformance.commands.options import Assignments, Count, Invariants, Options, reject_option

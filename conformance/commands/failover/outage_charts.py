@@ -5,8 +5,6 @@ several faults, there may be further outages. They are in a second chart, over t
 All charts of a page have the same scale.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from math import ceil
 from typing import NamedTuple

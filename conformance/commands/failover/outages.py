@@ -1,7 +1,5 @@
 """Lays out the table of `kubeproof failover`: a row for each failure, and a column for each kind of outage."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from math import ceil, inf

@@ -1,7 +1,5 @@
 """Lays out the drawing of a control plane: a column for each machine, a box for each process, and a line for each connection."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.run.results.details.failover import PlaneLayout

@@ -1,7 +1,5 @@
 """Presents the failures of a control plane. Each is a result, and those of one cluster share their problems and one table."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from itertools import accumulate

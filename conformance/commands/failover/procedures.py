@@ -1,7 +1,5 @@
 """Lays out the steps of procedures with the members of etcd after each, as text and for the page's drawing."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 
 from kubeproof.conformance.commands.failover.outages import state_condition

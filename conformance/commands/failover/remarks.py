@@ -1,7 +1,5 @@
 """Says which failures of a cluster have passed, how far that reaches, and what only `-v` prints."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.commands.failover.outages import SUBJECTS, find_excess, name_column, name_first

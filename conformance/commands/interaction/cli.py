@@ -4,8 +4,6 @@ Such a "datadriven" file is a script of directives, such as `campaign 1`, each w
 the reference behaves like etcd's library. The runner is in systems/raft/interaction/.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """The jobs of `kubeproof interaction`."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.commands.execution import Execution

@@ -1,7 +1,5 @@
 """The options of `kubeproof interaction`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options
 
 

@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof interaction`, with the diff of the directive that has failed."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.report.diagnosis import Fix, Problem

@@ -6,8 +6,6 @@ have one cause if their violations have the same traits. Likewise, a reason for 
 events and applications.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple

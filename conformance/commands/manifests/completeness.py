@@ -3,8 +3,6 @@
 Only then does a shared invariant that selects nothing show a mistake. Otherwise it may be meant for the other files.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Names the configurations inside a checked folder. They are not read, so a pass would hide that their invariants are broken."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from pathlib import Path

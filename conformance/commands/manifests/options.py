@@ -1,7 +1,5 @@
 """The options of `kubeproof manifests`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Invariants
 from kubeproof.conformance.manifests.settings import Settings
 

@@ -1,7 +1,5 @@
 """Collects the patches of all suggested fixes, as YAML that can be saved for kustomize or `kubectl patch`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.commands.manifests.causes import Cause

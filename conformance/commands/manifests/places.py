@@ -5,8 +5,6 @@ candidates are tried from the most exact to the most general: the named file, th
 an error or a gap, the chart, and at last kubeproof's configuration.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from functools import cache

@@ -1,7 +1,5 @@
 """Presents the results of `kubeproof manifests`. problems.py tells what is wrong, and text.py what has passed, and how far."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Self

@@ -1,7 +1,5 @@
 """Makes the Problems of `kubeproof manifests`: one for each cause of violations, obstacle, hazard of a failover, and warning."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Collection, Iterator, Sequence

@@ -4,8 +4,6 @@ The events of an application share most remarks, and so do applications. Each st
 is about all of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial

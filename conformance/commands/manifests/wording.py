@@ -1,7 +1,5 @@
 """Puts the ids in the results of `kubeproof manifests` into the words of their reader."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.manifests.model.events import name_event

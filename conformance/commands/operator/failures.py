@@ -1,7 +1,5 @@
 """Explains the tests of a campaign that have one effect by the simplest of them: its fault, writes, diff and log."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.conformance.operators.harness.faults.faults import name_kinds

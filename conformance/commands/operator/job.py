@@ -1,7 +1,5 @@
 """The job of `kubeproof operator`. The campaign starts in operators/result.py."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.conformance.commands.execution import Execution

@@ -1,7 +1,5 @@
 """The options of `kubeproof operator`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, Seconds
 from kubeproof.conformance.operators.harness.surroundings import Network
 from kubeproof.conformance.operators.options import PATIENCE_S

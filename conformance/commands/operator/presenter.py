@@ -4,8 +4,6 @@ A campaign runs many tests with one fault each, and one bug fails many of them. 
 same effect, which failures.py explains. What was covered, denied, accepted and masked follows.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """What the user names for `kubeproof prove`, and only some proofs use, such as a release, a hazard or a second opinion."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.commands.prove.options import ProveOptions

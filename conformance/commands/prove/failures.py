@@ -1,7 +1,5 @@
 """Makes the problems of proofs: a refuted property, a cause that leaves some open, and a hypothesis that no proof needs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from msgspec import structs

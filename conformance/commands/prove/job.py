@@ -1,7 +1,5 @@
 """The jobs of `kubeproof prove`. proofs/ runs the solver."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import partial
 

@@ -3,8 +3,6 @@
 A mutant is a deliberately broken protocol, which must violate a property, or a weakened property, which a run must notice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec import structs

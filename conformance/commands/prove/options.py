@@ -1,7 +1,5 @@
 """The options of `kubeproof prove`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, reject_option
 from kubeproof.conformance.run.settings.releases import GivenRelease
 

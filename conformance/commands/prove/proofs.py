@@ -3,8 +3,6 @@
 Those of a shipped specification start with what they cover and assume instead (shipped.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from msgspec import UNSET, structs

@@ -3,8 +3,6 @@
 The author of a custom specification knows its assumptions and invariants by their names. This reader knows only Kubernetes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.report.diagnosis import Table, make_table

@@ -4,8 +4,6 @@ An exception of the theorem is a harmful run that Kubernetes allows. Its result 
 like a guarantee. Nor must a property that needs a hypothesis which a release can break.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from msgspec import UNSET, structs

@@ -5,8 +5,6 @@ a counterexample of a failover is forced on real etcd and Kubernetes (conform/re
 of those or only of the reference.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

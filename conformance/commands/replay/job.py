@@ -1,7 +1,5 @@
 """The jobs of `kubeproof replay`: on the code that has made a Run, or on real etcd and Kubernetes."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from functools import partial
 

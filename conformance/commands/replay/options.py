@@ -1,7 +1,5 @@
 """The options of `kubeproof replay`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, reject_option
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.durations import parse_duration

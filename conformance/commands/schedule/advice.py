@@ -1,7 +1,5 @@
 """Says what to change so that a filter of the scheduler no longer rejects a pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from kubeproof.conformance.run.results.details.evidence import Place

@@ -3,8 +3,6 @@
 It runs the reference scheduler on a saved dump of a cluster, so a Pending pod can be debugged without access to that cluster.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """The job of `kubeproof schedule`. schedule/ makes the decision."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.execution import Execution
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.schedule.options import ScheduleOptions

@@ -1,7 +1,5 @@
 """The options of `kubeproof schedule`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options
 from kubeproof.conformance.run.settings.releases import GivenRelease
 

@@ -4,8 +4,6 @@ Nodes that fit come first, from the best to the worst, with a column for each sc
 preemption would help, and then the others with the filter that rejected them. Many nodes with the same reason share a row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 

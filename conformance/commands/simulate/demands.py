@@ -1,7 +1,5 @@
 """The faults and bugs that a user has named for `kubeproof simulate`. Faults come at random, so any of the seeds may use one."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.commands.simulate.options import SimulateOptions

@@ -4,8 +4,6 @@ The systems take different options. So only those that the user has given are pa
 catalogue.py), and one that it lacks is an error.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 from functools import partial
 from inspect import signature

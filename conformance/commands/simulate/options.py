@@ -1,7 +1,5 @@
 """The options of `kubeproof simulate`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

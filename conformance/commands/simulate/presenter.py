@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof simulate`."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace

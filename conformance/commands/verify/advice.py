@@ -3,8 +3,6 @@
 Other commands suspect their input, such as the program that has written a trace. Here the input ships, and has passed before.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.commands.table import present

@@ -4,8 +4,6 @@ A number of states pins a search, and a digest the Run of a seed. A harmless edi
 another check reports. So such a result fails the job, and the command that pins it anew runs the full job first (tools/seeds.py).
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.settings.properties import AS_EXPECTED
 from kubeproof.conformance.scenarios.findings import UNVIOLATED

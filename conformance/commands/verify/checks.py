@@ -5,8 +5,6 @@ A check holds if its outcome is the expected one: a scenario that must find a vi
 A name without its last part is that of a *family* of similar checks.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Chooses what `verify` checks: a whole configuration, some manifests with its invariants, or what ships with kubeproof."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ test plants these mistakes. A property may have several rows. A row without a ch
 few checks of the job's other claims.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple

@@ -4,8 +4,6 @@
 tests/test_parts.py checks the evidence, and that no controller is missing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Reports the invariants, kinds and settings of a configuration that have applied to nothing in a run of `verify`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 They run what a user's design gets from `prove`, `explore` and `check --spec`. A row of components.py adds a design to the job.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import time

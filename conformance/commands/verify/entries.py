@@ -1,7 +1,5 @@
 """Turns the entries of kubeproof.toml into the options that their commands would get, and these into jobs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial

@@ -5,8 +5,6 @@ writes, says which scenario looks for which guards. That only directs the work: 
 listed as unreached otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 All jobs share one time limit. After an interruption, unchanged traces and scenarios that have passed are not checked again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, groupby, starmap

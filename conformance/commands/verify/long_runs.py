@@ -1,7 +1,5 @@
 """The long runs of the reference's Raft in `kubeproof verify --shipped`. They must hold, and must find some planted bugs."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 

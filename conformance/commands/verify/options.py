@@ -1,7 +1,5 @@
 """The options of `kubeproof verify`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, Seconds, reject_option
 
 

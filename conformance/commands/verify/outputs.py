@@ -1,7 +1,5 @@
 """Protects the files that kubeproof.toml names from the outputs of `verify`, and from those of its entries."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 Only a failure is diagnosed by its presenter. What has passed is counted, mainly in the table of totals.py.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

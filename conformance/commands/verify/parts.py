@@ -1,7 +1,5 @@
 """The parts of the control plane: the rows of the table of `kubeproof verify --shipped`, and the values of its `--part`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from fnmatch import fnmatch
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The keys of kubeproof.toml. An entry has the options of its command, or is a text that names only its input."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 import msgspec

@@ -4,8 +4,6 @@
 "--event: expected ...", or name a missing file. But the user has typed no option, and needs the key and its line instead.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The proofs of `kubeproof verify --shipped`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.commands.verify.parts import Part

@@ -1,7 +1,5 @@
 """Checks the simulated Runs of Raft in traces/, which show that `kubeproof check` accepts good ones and rejects bad ones."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import replace

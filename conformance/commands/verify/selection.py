@@ -11,8 +11,6 @@ writes late (`lags`), and the replays of real traces. Of the costly checks, it h
 - Each design describes the reference and the real controller: its exploration, and all its logs.
 """
 
-from __future__ import annotations
-
 import fnmatch
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache

@@ -5,8 +5,6 @@ that selection.py chooses. A group that holds is kept in the cache until a file 
 `verify` in a user's repository.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import nullcontext

@@ -4,8 +4,6 @@ A digest pins the Run of a seed, as a number of states pins a scenario, so that 
 After an intended one, `python -m tools.seeds` writes the digests anew.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 In TOML, all keys after a heading belong to that table. So a line that is appended to the file lands in its last table.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.commands.verify.project import Project

@@ -1,7 +1,5 @@
 """Writes a Diagnosis as Markdown for `kubeproof verify --summary`, which a pull request shows as the summary of its job."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import BinaryIO
 

@@ -5,8 +5,6 @@ about the parts whose properties name it in claims.tsv, and about those whose sp
 the parts whose components it runs. Others are in no row.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

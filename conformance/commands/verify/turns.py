@@ -1,7 +1,5 @@
 """Gives all jobs that share a time limit their default budgets, before one of them gets a longer search."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

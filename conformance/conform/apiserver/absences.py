@@ -4,8 +4,6 @@ A server lacks a form of request if it responds with 405, 406, 415 or 501. Witho
 each object is read after a write instead.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.results.features import Feature, Support

@@ -4,8 +4,6 @@ It returns what has happened, and decides nothing. If a phase cannot go on, the 
 the obstacle is often the effect of a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, closing
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A failure is an outcome like any other, so nothing is raised or retried here. A 
 timeout, of which the rules assume that it may still take effect at any time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import reduce

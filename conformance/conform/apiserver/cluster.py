@@ -4,8 +4,6 @@ By default the store is an etcd of three members. Each server uses one member, a
 of its own. `--store` replaces etcd by one process of any command.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import secrets

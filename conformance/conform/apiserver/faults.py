@@ -4,8 +4,6 @@ A fault is a context manager, which starts it on entry and ends it on exit. `inj
 the servers have recovered, so that faults never overlap and each violation has one suspect.
 """
 
-from __future__ import annotations
-
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

@@ -4,8 +4,6 @@ The guarantees are properties of `kubeproof check`, which checks them for each R
 the work that it rests on has succeeded (work.py).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

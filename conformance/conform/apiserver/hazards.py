@@ -6,8 +6,6 @@ itself are in systems/kubernetes/logs/rules/hazards.py.
 `kubeproof check` reports every hazard in the test's trace as a violation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 

@@ -4,8 +4,6 @@ A request becomes an audit event, and a watch the lines of a watch recording (do
 gets a Run of its own: the resourceVersions of two resources may come from different stores, and cannot be compared.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ faults, not from throughput, and the test should not overload a cluster that oth
 Each phase needs a success of each verb (work.py). That is not left to luck: clients first do the work that is due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial

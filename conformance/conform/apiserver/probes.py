@@ -5,8 +5,6 @@ respond from its stale cache. Afterwards it gets each form with a version from b
 from then: it must respond with all that has happened since, or say that the version has expired.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from threading import Thread

@@ -6,8 +6,6 @@ compression has a state. So it needs no more of HTTP/2 than the frame header, an
 hyperframe would replace only the line that reads that header, and it rejects frames that a proxy has to pass on.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import contextmanager, suppress

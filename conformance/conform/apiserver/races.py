@@ -7,8 +7,6 @@ the write needs no further call. Holding responses would add nothing, since the 
 The rival also goes first once, which makes each precondition stale. Without a proxy, that and a simultaneous start are all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple

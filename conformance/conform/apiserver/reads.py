@@ -4,8 +4,6 @@ A form is one meaning of resourceVersion together with one scope. The survey and
 selectors.py gives each scope to the meanings that a server treats differently, and the load combines them at random.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The clients change the metadata of an object, which every kind has. So any names
 object of it. Of ConfigMaps and of the test's own custom resource they change the content, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any

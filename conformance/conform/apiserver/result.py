@@ -4,8 +4,6 @@ Each violated guarantee and each hazard gets one shrunk example. Without `--out`
 hold, since it may not go the same way again.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ stays red, one stays blue, and a third turns from red to blue and is deleted. Th
 custom resource, and whether a pod is bound. The field selectors are made from the values that the first two objects have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 

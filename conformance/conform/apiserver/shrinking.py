@@ -4,8 +4,6 @@ Nothing is sent again: a race might not recur. Entries are left out for as long 
 the same words and with the same evidence. So the excerpt claims nothing that is not true of the whole journal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterator, Sequence
 
 from kubeproof.conformance.conform.apiserver.client import WRITE_METHODS

@@ -3,8 +3,6 @@
 A request and its response are two steps, because what happens between them is usually the point.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit

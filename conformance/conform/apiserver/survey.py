@@ -7,8 +7,6 @@ A server may decline strategic merge patches, updates without a resourceVersion,
 watches, and verbs that its discovery does not list. The result lists these as not offered, and does not fail.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial

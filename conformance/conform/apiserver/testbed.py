@@ -4,8 +4,6 @@ Each namespace has a *marker* for each resource, an object that is only ever pat
 latest version has caught up. So the test waits for versions instead of sleeping, and a slow machine only makes it take longer.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager

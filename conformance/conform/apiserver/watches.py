@@ -4,8 +4,6 @@ The rules take the order of all changes from the informers, of which each server
 resourceVersion in its response. Both classes block in `run`, so each needs a thread.
 """
 
-from __future__ import annotations
-
 import json
 from threading import Event, Lock
 from typing import Any

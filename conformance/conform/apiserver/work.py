@@ -11,8 +11,6 @@ verbs that can get it. Any other error, such as a 500, makes `requests_succeed` 
 server and resource violate it, unless permissions, overload or a lost connection may be the cause.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ The survey, the races and the load all draw from WRITES, so a new row is tried a
 faults. A form builds its request from the copy of the object that its client has last seen, which may be stale.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
 from functools import partial

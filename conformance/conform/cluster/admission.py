@@ -5,8 +5,6 @@ reference would create for a workload is sent as a dry run. The cluster's own po
 admission has added, and also what a wrong controller has.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 

@@ -3,8 +3,6 @@
 A partial implementation may lack discovery, or announce more than it has. So a kind counts as served if it can be listed.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.record.kubernetes.retries import NO_RESPONSE, RETRY_S
 from kubeproof.conformance.record.kubernetes.sender import Sender
 from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED

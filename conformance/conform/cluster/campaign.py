@@ -4,8 +4,6 @@ A scheduler other than `default-scheduler` may have one queue for the whole clus
 those of another. So if a pod that fits stays pending there, the plan runs again after all others, and only that run counts.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait

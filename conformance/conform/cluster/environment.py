@@ -1,7 +1,5 @@
 """Defines what the test has learned about a cluster before it checks any component (learning.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

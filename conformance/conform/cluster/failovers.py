@@ -10,8 +10,6 @@ Because a former leader may keep writing, a failover is also treated as a fault 
 is treated as a second fault when it ends. Plans with a failover are neither repeated nor shrunk.
 """
 
-from __future__ import annotations
-
 import subprocess
 import time
 from collections.abc import Callable, Collection

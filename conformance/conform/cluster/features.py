@@ -1,7 +1,5 @@
 """Makes the table of features: which components of a cluster conform, differ or are absent."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE

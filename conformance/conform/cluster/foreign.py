@@ -7,8 +7,6 @@ While a pod of others is on a simulated node, it is part of the trace, without i
 node grows by the processors and the memory that it requests, so that a plan has the capacity that it counts on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 

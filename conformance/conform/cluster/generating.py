@@ -1,7 +1,5 @@
 """Draws the generated plans of `conform` on the reference, so that a seed gives the same steps however the cluster behaves."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import cycle

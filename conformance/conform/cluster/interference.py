@@ -6,8 +6,6 @@ bare cluster. If one is false while admission changes pods, or while other pods 
 `UNKNOWN`. The rules read the objects as they are stored, so they still apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.conform.cluster.admission import Admission

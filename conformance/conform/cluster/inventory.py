@@ -1,7 +1,5 @@
 """Finds the objects of a run, also of one that was killed, and hands them to the cleanup of record/kubernetes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from functools import partial
 

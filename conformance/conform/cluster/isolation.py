@@ -10,8 +10,6 @@ pod immediately, and reports it. A pod on a real node meets none of the full or 
 plan then runs again, with pods that also request an extended resource which only the simulated nodes have.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Simulates the kubelets of a sandbox through the API, with the reference's kubelet. No container runs."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable, Mapping, Sequence

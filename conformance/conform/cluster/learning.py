@@ -6,8 +6,6 @@ admits no ordinary pod. Its nodes get the labels that admission makes pods selec
 are given. Other fields that admission changes in each pod are not compared with the template.
 """
 
-from __future__ import annotations
-
 from contextlib import closing
 from http import HTTPStatus
 

@@ -7,8 +7,6 @@ server is down, and its clock may be unknown. So a run counts as ended only if i
 A run that is cut off for longer than it is watched may lose its objects to another, which ends its present plans early.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from contextlib import suppress

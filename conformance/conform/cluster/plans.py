@@ -1,7 +1,5 @@
 """Selects the plans that need only a client, and says what each needs of a cluster."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from http import HTTPStatus

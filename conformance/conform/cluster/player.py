@@ -4,8 +4,6 @@ A client cannot observe that a controller is idle. So a step ends when the sandb
 rules nor the reference expect a further write. If they do, it ends only after the sandbox has been quiet for the whole patience.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Recognises the writes that the policies of a cluster refuse, for which no component is to blame."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from http import HTTPStatus

@@ -4,8 +4,6 @@ A first run hurries, so a slow cache can make a right cluster look wrong. A lost
 that is wrong on caches of any age. Any other difference counts when a second, slower run has it, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The entry point of `kubeproof conform cluster`: guards the cluster, runs the campaign, saves Runs, and builds the result."""
 
-from __future__ import annotations
-
 import re
 import threading
 import time

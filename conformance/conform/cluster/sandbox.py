@@ -3,8 +3,6 @@
 One thread uses a sandbox. Its cache and its kubelets advance only while that thread calls `poll`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import threading

@@ -1,7 +1,5 @@
 """Reduces a plan to the few steps that a difference needs, by running parts of it on the cluster."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

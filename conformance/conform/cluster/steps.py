@@ -1,7 +1,5 @@
 """Takes a step of a plan in a sandbox, and describes it as a command of kubectl."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from typing import NamedTuple

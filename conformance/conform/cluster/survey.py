@@ -8,8 +8,6 @@ If the scheduler is absent or ignores selectors, the plans for controllers assig
 cannot be watched, it is polled, so only its converged states are checked.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Watches each served kind once for all sandboxes, and delivers each event to the sandbox that has its object."""
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Iterable, Mapping

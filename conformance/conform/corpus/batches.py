@@ -4,8 +4,6 @@ Namespaces keep the cases of one family apart. But a controller acts in all name
 only if neither has objects that concern a component of the other.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from math import ceil, sqrt

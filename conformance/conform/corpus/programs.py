@@ -1,7 +1,5 @@
 """Says which programs run the cases, and starts the components with the flags that the corpus counts on."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Collection, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A real etcd and kube-apiserver for one batch, behind a proxy through which the components reach them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial

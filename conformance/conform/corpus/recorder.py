@@ -4,8 +4,6 @@ A batch mostly waits for the clock, so a processor serves several. Each has a wo
 first step need much processor time, so batches take turns at these.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager

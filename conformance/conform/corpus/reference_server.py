@@ -1,7 +1,5 @@
 """The reference's API server for one batch. It runs in a thread of the worker, and serves the components over HTTPS."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

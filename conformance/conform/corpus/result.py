@@ -8,8 +8,6 @@ count if the user asks for the comparison: with `--baseline`, or by naming both 
 `--release` only chooses the cluster, as it does for the plans.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Finds the cases that `kubeproof conform` runs on a component: those that ship, or those of a user's file."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection
 

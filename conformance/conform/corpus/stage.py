@@ -6,8 +6,6 @@ delayed. A step is stretched by that delay, and ends only at a calm moment. If t
 case is not recorded. Each case also begins its step at a calm moment, which spreads the work of a batch.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Hashable, Sequence

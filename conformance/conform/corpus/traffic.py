@@ -7,8 +7,6 @@ metrics API. The server also reports each write to it, as a watch would.
 All that happens in the threads of the server. A `Session` is for one thread, so its notes wait in a queue.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Mapping

@@ -7,8 +7,6 @@ A case that crashes the program takes its whole batch with it. Those cases are r
 culprit stays without a verdict.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ Tests mostly wait, but starting a process may cost seconds of a processor. So on
 first. A test that a busy machine has left undecided is run once more, after the others have started.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Collection, Sequence

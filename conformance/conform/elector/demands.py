@@ -1,7 +1,5 @@
 """The demands of `--forbid` and `--stopped`: a test must have had the event that provokes a hazard, or the line of a marker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 

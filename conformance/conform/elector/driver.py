@@ -1,6 +1,6 @@
 """One copy of the driver in a test: starts and signals its process, reads its output, and injects faults into its requests."""
 
-from __future__ import annotations
+from __future__ import annotations  # The method `signal` hides that module from annotations.
 
 import asyncio
 import re

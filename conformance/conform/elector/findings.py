@@ -1,7 +1,5 @@
 """Turns the findings of all tests into one for each cause, with the best example and a text for the elector's maintainers."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ Libraries disagree about the names and types in that annotation, and cannot read
 sample that the driver has written. Either way, the rest of the harness gets the `spec` of a Lease.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from datetime import datetime

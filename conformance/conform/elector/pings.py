@@ -7,8 +7,6 @@ If that copy sends a ping, a standby that hangs on a dead connection is reported
 violation. A leader that hangs gets this hazard only if the client closed the connection before the lock would have expired.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack, suppress

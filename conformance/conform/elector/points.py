@@ -16,8 +16,6 @@ such as `patch2`. These faults can hit a request:
 - `hanging`: Its connection is dead, so no response ever arrives.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Iterator, Sequence

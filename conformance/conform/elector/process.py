@@ -1,6 +1,6 @@
 """Starts the driver's command as `kubeproof operator` starts a replica: in a pod if the system allows, with its own endpoint."""
 
-from __future__ import annotations
+from __future__ import annotations  # The method `signal` hides that module from annotations.
 
 import asyncio
 import signal

@@ -3,8 +3,6 @@
 Without `--out`, files are written only if the elector does not hold, since a test in real time may not go the same way again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Mapping, Sequence

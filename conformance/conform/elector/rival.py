@@ -1,7 +1,5 @@
 """Runs the reference's elector (impl/election) as the driver's rival, in the harness's own event loop and without faults."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import json

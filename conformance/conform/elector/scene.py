@@ -1,7 +1,5 @@
 """The candidates of one test, and the phases of which the scripts are made: leading, stepping down, taking over."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

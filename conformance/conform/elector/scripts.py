@@ -22,8 +22,6 @@ The other tests affect more than one request:
   less often.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 All requests are served in one event loop, so the order of the trace is that of the store.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Says what a generated campaign has checked, found and missed. Its claim is only about the tests that have run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard

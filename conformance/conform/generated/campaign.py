@@ -11,8 +11,6 @@ There is one test with a fault for every three plans, so 300 plans are followed 
 passed.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence

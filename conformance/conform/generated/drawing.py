@@ -4,8 +4,6 @@ A campaign runs its plans in parallel, and draws each move when the cluster is r
 fuzzer does: `fuzz_one_input` turns bytes into a value. The same bytes later give the shrinker its start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache

@@ -7,8 +7,6 @@ hazards of stale caches also apply to a step that starts before the previous one
 stale without any fault.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 

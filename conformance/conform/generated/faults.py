@@ -5,8 +5,6 @@ So each write gets a *sort*: its controller, verb, resource and changed fields. 
 or the writes of its steps. Each sort and kind of fault has the same chance, however seldom it occurs.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from random import Random

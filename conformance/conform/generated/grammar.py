@@ -15,8 +15,6 @@ move `create-pod`, for example, gets the fields that matter to it. A part is a Y
 The grammar need not exclude every invalid object, since the API server checks each move before it becomes a step.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from functools import cache

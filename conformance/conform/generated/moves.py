@@ -5,8 +5,6 @@ such an object, and until a dry run shows that the API server accepts it and tha
 first run is rejected, and none is wasted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import count
 from random import Random

@@ -1,7 +1,5 @@
 """A generated plan, and its form as the YAML document that `kubeproof conform` takes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The verdict is `violated` if a replay has confirmed a violation that is no known
 It is `unknown` if a failure has not recurred, a limit has ended the campaign, or a write could not be checked.
 """
 
-from __future__ import annotations
-
 import shlex
 import time
 from collections import Counter, defaultdict

@@ -6,8 +6,6 @@ share a setup, all families share a harness, and the test is not repeated on the
 Writes are compared with those of the reference only for a modelled release, and only in plans without devices.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import partial

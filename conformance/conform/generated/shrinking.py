@@ -5,8 +5,6 @@ milliseconds, and here it takes seconds. So a candidate is run only if it is a s
 is no part of one that has passed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

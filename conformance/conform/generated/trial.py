@@ -4,8 +4,6 @@ A violation that is no known hazard is tried on the baseline, and then replayed.
 gets a `Trial` that needs no further run. Only shrinking is a task of its own, since the campaign wants it once for each bug.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Its reader has no kubeproof. So a finding without a fault has a recipe for kubectl, and error messages are quoted in full.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

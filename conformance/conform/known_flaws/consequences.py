@@ -5,8 +5,6 @@ if that very write has made it false, and if it would have stayed true without t
 objects is part of the harm, such as the start of a surplus pod. A later update by the component needs an excuse of its own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Declares an excuse by its cause: the function's name is the id, and its docstring is the effect that users read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the causes of several excuses ask of a finding and its scene."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding

@@ -1,7 +1,5 @@
 """The known races between two controllers. Only a whole cluster shows them, since a generated plan tests one of the two."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses
 from kubeproof.conformance.conform.known_flaws.queries import get_witness
 from kubeproof.conformance.conform.known_flaws.scene import Scene

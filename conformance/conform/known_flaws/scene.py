@@ -3,8 +3,6 @@
 A scene has writes, faults and errors as data. It has no sentences, and nothing that happens after the step of its finding.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any

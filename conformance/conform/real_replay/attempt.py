@@ -8,8 +8,6 @@ No kubelet runs, so the writes of kubelets and users are sent directly from the 
 hazards.py decides the property.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from functools import partial

@@ -5,8 +5,6 @@ attempts. It talks to the server directly, without a gate. An unexpected failure
 attempt as `Inconclusive`.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from typing import Any

@@ -5,8 +5,6 @@ The process reaches the API server only through a proxy, its *gate* (gate.py), w
 single-step it: release events one by one, wait until it is idle, reject a write, pause it or kill it.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import time

@@ -5,8 +5,6 @@ that concern these two: stopping the API server, losing etcd's quorum, and resto
 controller manager and the scheduler.
 """
 
-from __future__ import annotations
-
 import secrets
 import shutil
 import signal

@@ -5,8 +5,6 @@ find which property it violates, and to fill in the requests that older traces l
 so they may write only to the few kinds that the model has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ mirrors each informer's cache, so that it knows what the component has observed.
 Reads, Leases and Events pass through, and so does the initial state of each informer.
 """
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections import deque

@@ -6,8 +6,6 @@ The checks share no code with the model's properties, so that they confirm it in
 decided in one place for the whole harness.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from itertools import combinations, pairwise, permutations

@@ -4,8 +4,6 @@ Without heartbeats, the real node lifecycle controller would declare every node 
 removes it from `connected`, and the controller notices after its grace period.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from threading import Event, Thread

@@ -7,8 +7,6 @@ If the effect does not occur, the verdict is `holds` if the time is at most the 
 `unknown`, because a standby's jitter can add 4.4 retry periods.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from math import floor

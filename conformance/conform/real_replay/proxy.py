@@ -1,7 +1,5 @@
 """An HTTPS proxy on loopback between one real component and the API server. Its subclasses inject the faults."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ hazard (hazards.py). The verdict is `violated` if the hazard occurs, and `holds`
 counterexample. An attempt can also fail by bad timing, so there are up to three before the verdict is `unknown`.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, closing

@@ -5,8 +5,6 @@ parses a request into its verb and object. `summarize` projects an object onto t
 changes none of them is mere *bookkeeping*. `Names` translates names and UIDs in both directions.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple
 

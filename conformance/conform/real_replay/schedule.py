@@ -4,8 +4,6 @@ In the model, "the next scheduled time arrives" is just a step, but the real Cro
 is rewritten to be due now, and again every two minutes for each such step. The replay takes that step by waiting.
 """
 
-from __future__ import annotations
-
 import time
 
 from kubeproof.conformance.conform.real_replay.waiting import wait_for

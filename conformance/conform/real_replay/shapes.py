@@ -1,7 +1,5 @@
 """Validates the objects of a counterexample, which users can edit, in the fields that `requests.summarize` reads."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

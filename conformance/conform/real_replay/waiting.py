@@ -4,8 +4,6 @@
 another reason, and may be retried. A timeout is always inconclusive: a slow machine must not refute a hazard.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -7,8 +7,6 @@ fields that the model omits) passes, and its other writes are rejected, so that 
 Another outcome refutes the counterexample, unless the replay itself may have caused it, which is inconclusive.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

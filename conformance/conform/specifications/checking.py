@@ -5,8 +5,6 @@ states that the controller's cache may have had are tried. A rejection with a *c
 does not model, counts as unchecked and not as violated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ write before it, and test afterwards what has become of that (`SPANS` in needs.p
 Only the quick checks come before the first fault, so that a mistake in its command shows soon.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field

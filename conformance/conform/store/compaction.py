@@ -9,8 +9,6 @@ key, `compact_rev_key`, which the test must not change. So on kine the test chec
 should.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial

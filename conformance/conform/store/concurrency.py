@@ -5,8 +5,6 @@ wins. And all operations are linearizable, which is checked in random concurrent
 lists the checks.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from threading import Barrier
 

@@ -5,8 +5,6 @@ wrong permanently. Each check makes some writes and requires that watches delive
 revision, on a shared stream, under load, and to a slow reader. needs.py lists the checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from random import Random

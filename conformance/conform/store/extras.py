@@ -4,8 +4,6 @@ A replacement such as kine may lack them and still pass. The result only lists t
 store, such as etcdctl, may need these features. See `EXTRAS` in needs.py.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.store.probe import Probe, expect, expect_same
 from kubeproof.impl.store import requests as etcd
 

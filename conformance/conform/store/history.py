@@ -6,8 +6,6 @@ operation in its key, so that accepting one known difference hides no other. An 
 code and gets no key, since that would accept any lost write.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from io import BytesIO

@@ -5,8 +5,6 @@ revokes any (storage/etcd3/lease_manager.go). So the checks require just that ke
 rewriting a key detaches it from its old lease. needs.py lists them.
 """
 
-from __future__ import annotations
-
 import time
 
 from kubeproof.conformance.conform.store.probe import (

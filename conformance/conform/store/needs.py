@@ -5,8 +5,6 @@ on it. campaign.py runs them in this order. Sources are below pkg/storage of k8s
 module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ The requests have exactly the form of etcd's client/v3/kubernetes/client.go, sin
 response, only the fields that Kubernetes reads are kept.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor

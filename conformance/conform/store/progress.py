@@ -9,8 +9,6 @@ Those versions start at 3.4.31 and 3.5.13. With a store that reports an older ve
 is `ignored`.
 """
 
-from __future__ import annotations
-
 import time
 from random import Random
 from statistics import median

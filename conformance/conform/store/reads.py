@@ -5,8 +5,6 @@ SQL can get wrong: the bounds of a prefix, the byte order of unusual names, pagi
 past or future revisions. needs.py lists the checks.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Verification, Violated, expect, expect_same
 from kubeproof.conformance.record.etcd.client import Failed
 

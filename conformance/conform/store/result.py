@@ -4,8 +4,6 @@ All keys are below a random prefix, and are deleted at the end. Each need become
 unavailable store gives `unknown`, not `violated`, and a difference from etcd that cannot harm Kubernetes gives `ignored`.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable, Iterable

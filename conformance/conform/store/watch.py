@@ -5,8 +5,6 @@ several watches on one gRPC stream. A `Watch` collects its events and progress n
 equal the probe's acknowledged writes, and that no notification has overtaken one.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

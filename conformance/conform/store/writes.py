@@ -5,8 +5,6 @@ the resourceVersion. These checks require that such a write succeeds exactly if 
 the current object, that revisions grow, and that binary and large values survive. needs.py lists them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from random import Random

@@ -4,8 +4,6 @@
 assumption without a row, and so does the check of any design that has it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

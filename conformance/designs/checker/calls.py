@@ -1,7 +1,5 @@
 """Collects the requests in audit logs as they were sent. The history of logs keeps only those that tell of a new version."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Ties the breach of a property to the stale write that has caused it. Only such a cause excuses a hazard."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.designs.checker.past import Past
 from kubeproof.conformance.designs.checker.properties import PropertyMonitor
 from kubeproof.conformance.designs.checker.run import RealVersion

@@ -4,8 +4,6 @@ Other clients are never wrong to write. But they may break an assumption of the 
 design then no longer count as holding, and are still violated if the stored objects make them false.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from copy import copy

@@ -1,7 +1,5 @@
 """What a step demands of the operator's request itself. A lack is wrong even if no race has happened in the run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Set
 from functools import partial
 

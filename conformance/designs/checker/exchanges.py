@@ -4,8 +4,6 @@ Such a run lacks nothing, unlike a log. Its clock counts the writes: the write w
 request lies between two writes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from math import floor

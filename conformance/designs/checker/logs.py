@@ -16,8 +16,6 @@ A write stays open if it depends on something that the design or the log lacks:
   operator. Otherwise, all writes that other clients may not make.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Reduces real objects to the kinds and fields of a design, by the resources, selectors, templates and paths that it declares."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections import defaultdict

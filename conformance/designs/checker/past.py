@@ -1,7 +1,5 @@
 """All versions that a run has stored so far, which is the whole state of a design, with an index for each field."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass

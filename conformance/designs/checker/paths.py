@@ -1,7 +1,5 @@
 """Parses and follows the JSON path of a field, such as `status.conditions[type=Ready].status`."""
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Tells which precondition of a request the API server really compares."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ If the run follows a proven design, they hold anyway. But the design may be unpr
 to reproduce on the real program. A violation is a match for the negated condition, so the same search finds it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 

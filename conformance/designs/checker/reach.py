@@ -4,8 +4,6 @@ With a resourceVersion, a request can only have the effect that the run shows. A
 whichever version it hits, also if it has found these values in place, or has found no object at all.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace

@@ -5,8 +5,6 @@ the proof. So the operator must have asked the API server, after the earlier ope
 One request may serve several writes, since a design lets any number of reconciles read at the same moment.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

@@ -4,8 +4,6 @@ Nothing in an audit log says that a line is missing. As in the other checks of l
 they contradict that: an update has read a version that no request has made, an owner was never created, and the like.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ Logs lack things, such as the objects from before their start. Each lack is an `
 are evaluated in Kleene's three-valued logic. So a lack leaves open exactly the conditions that depend on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 from math import inf

@@ -4,8 +4,6 @@ The search backtracks. It binds next the variable for which an equation leaves t
 by their indexes. So a write is usually explained in a few steps, however long the run is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain

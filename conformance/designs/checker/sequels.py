@@ -4,8 +4,6 @@ A proof may rest on the order: if only the reconcile that sets a phase goes on t
 object with the values of the earlier write is not enough. The operator must have made that version, and may go on from it once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

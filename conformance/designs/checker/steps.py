@@ -1,7 +1,5 @@
 """Turns one write of a decision into the conditions under which a real write is that step, and finds those that fail."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial

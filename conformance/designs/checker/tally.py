@@ -1,7 +1,5 @@
 """What the check of a run against a design has found. It is plain data without values of fields, so a worker can return it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The API server sees the resource, the namespace and the selectors of a watch. Wh
 whether it reaches its goals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import msgspec

@@ -1,7 +1,5 @@
 """Says what a check against a design has covered, and what it has left out, in the same words for a log and for a campaign."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.designs.checker.checker import DesignChecker

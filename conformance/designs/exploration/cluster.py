@@ -9,8 +9,6 @@ a turn starts. A step has a variant for each fault at each point on its way:
 - The leader crashes after a write, or while it is idle. Users may act before the next one starts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from enum import StrEnum
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 It runs the reference's code, with a new cache for each step. It has no faults of its own, since it is not under test.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.designs.exploration.cluster import Cluster, World
 from kubeproof.conformance.designs.exploration.server import Exchange, Server
 from kubeproof.conformance.designs.exploration.store import Store

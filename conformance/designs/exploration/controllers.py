@@ -1,7 +1,5 @@
 """Finds the controllers of the reference that the `sender` of a design names."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.designs.checker.calls import ACCOUNTS
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -5,8 +5,6 @@ no fixed bounds suit all designs. The searches share what is memoized, and so co
 in steps and in turns of the controller, so the same bounds are chosen on every machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any

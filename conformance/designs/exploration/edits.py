@@ -4,8 +4,6 @@
 completion time. `complete` adds these, so that samples need not have them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

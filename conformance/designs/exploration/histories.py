@@ -9,8 +9,6 @@ the true history of its first path.
 designs/checker/checker.py does the checking, once for each summary and each sequence of effects.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field

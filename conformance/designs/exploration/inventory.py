@@ -3,8 +3,6 @@
 These come from the samples. A kind that users create and that has no sample gets one that is made up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any

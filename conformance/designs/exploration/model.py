@@ -1,7 +1,5 @@
 """Builds the model that `kubeproof explore DESIGN.py` searches, with a property for each claim of the design."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.designs.checker.checker import DesignChecker

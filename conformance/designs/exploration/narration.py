@@ -1,7 +1,5 @@
 """Words the steps of a path: what causes each, what the controller writes, and where a fault strikes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Any

@@ -1,7 +1,5 @@
 """Says what a search of a design has found: each violation with whether it needs a fault, and what a pass would not cover."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from itertools import islice

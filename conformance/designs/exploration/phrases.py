@@ -1,7 +1,5 @@
 """The words for objects and values in the steps of users."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -4,8 +4,6 @@ A design has only the fields that its properties need, but the API server accept
 because of objects that the design omits. Samples supply both. They are ordinary manifests, with optional hints (`HINTS`).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from copy import deepcopy

@@ -4,8 +4,6 @@ The steps of an execution have only its writes. A design is also about live read
 repeated here with all the requests of the design's controller.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Collection, Iterator, Sequence

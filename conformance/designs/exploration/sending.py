@@ -1,7 +1,5 @@
 """The requests with which a user creates, changes and deletes an object. None has a resourceVersion, so none can be stale."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 

@@ -4,8 +4,6 @@ A request reads only a few parts of the store, such as its object, its namespace
 serves the request again only if one of these differs. So it runs a few thousand times for a hundred thousand states.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import dataclass, field

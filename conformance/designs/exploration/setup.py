@@ -1,7 +1,5 @@
 """Creates the samples with which the exploration of a design starts, and reports one that the API server refuses."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.designs.exploration import sending

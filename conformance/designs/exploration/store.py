@@ -5,8 +5,6 @@ equal values. Unlike etcd, this store therefore counts the resourceVersions of e
 objects were written leaves no trace. A name never gets the same version twice, so preconditions work as they do in etcd.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Presents a cluster, its users and the check of its history as one state space for the explorer (explore/whole.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from copy import copy
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ copied. But it is deterministic, so a `Turn` is its start and the responses so f
 responses. The code runs again from the start only for a response that a turn has not had before.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Executes a decision with `@design.user` on the stored objects, and turns its writes into requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 

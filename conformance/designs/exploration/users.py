@@ -5,8 +5,6 @@ Users create and delete the objects of a kind with `users=`, change one field wi
 The steps depend only on the stored objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 

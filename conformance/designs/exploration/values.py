@@ -4,8 +4,6 @@ A design lets users write any value, but only compares values for equality. So a
 design compares the field with, one that differs from these, and absence. The schema of the kind says how each is spelt in JSON.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

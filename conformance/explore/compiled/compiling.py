@@ -9,8 +9,6 @@ Such functions call none outside this folder. No index of an array may be negati
 (indexing.py).
 """
 
-from __future__ import annotations
-
 import inspect
 import time
 from collections.abc import Callable, Iterator

@@ -4,8 +4,6 @@ liveness.py and fair_graph.py run them on state graphs that may have millions of
 arrays of bools, and a graph is the pair `first`, `targets` in compressed sparse row form, as `index_by_source` builds it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

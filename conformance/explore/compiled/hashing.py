@@ -9,8 +9,6 @@ explore/growing.py resizes them.
 Call these functions with typed integers only: a Python integer would turn an unsigned key into a float.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

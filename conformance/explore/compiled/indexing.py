@@ -4,8 +4,6 @@ Python counts a negative index from the end, so numba adds four instructions to 
 folder has a negative index. numba has no option for that, such as Cython's `wraparound=False`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from numba import types

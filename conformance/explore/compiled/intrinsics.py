@@ -5,8 +5,6 @@ from comparing a whole cache line with vector instructions. Each function here g
 Python function of the same name in primitives.py, which documents its meaning.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from llvmlite import ir

@@ -5,8 +5,6 @@ contain only combinations that have occurred before. These loops hash the combin
 are not yet in the set of checked ones. explore/judge.py then calls the invariants on them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

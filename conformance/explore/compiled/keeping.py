@@ -5,8 +5,6 @@ of visited states. Only a state that turns out to be new is written to the next 
 every edge is recorded, too.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

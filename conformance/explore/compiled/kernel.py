@@ -11,8 +11,6 @@ fast where every action is one local step. Neither calls the system: a local ste
 and its row is expanded again later.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

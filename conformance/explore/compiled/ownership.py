@@ -4,8 +4,6 @@ Each state is owned by one worker, chosen by its fingerprint (a 64-bit hash), an
 A sender uses `assign_owners` to route its successors, and the owner uses `note_new` to deduplicate them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -5,8 +5,6 @@ operations mean, and run while a small search is still interpreted. They need no
 lock. When the loops are compiled, the functions of the same names in intrinsics.py replace them.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

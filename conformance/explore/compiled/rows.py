@@ -8,8 +8,6 @@ a joint event, a *chain* of steps connected by synchronous messages, or anything
 explore/plain.py.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

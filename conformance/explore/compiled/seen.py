@@ -7,8 +7,6 @@ fingerprints, without the bits that the number of their line implies.
 `Fingerprints` in tables.py describes the layout, and explore/seen.py allocates and resizes the table.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -18,8 +18,6 @@ Skipped lookups: successors that are certain to be visited anyway are counted, b
   apply.)
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -6,8 +6,6 @@ building the successor's row of ids; rows.py builds the others. keeping.py then 
 visited.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

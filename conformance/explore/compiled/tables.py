@@ -11,8 +11,6 @@ in named tuples. The terms are:
 - *via*: the label of an edge, which tells the action that it stands for
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

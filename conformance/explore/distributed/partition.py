@@ -7,8 +7,6 @@ A worker needs no code of the system, only the tables of cached local steps, whi
 steps, and the local states whose invariants must be checked, to the coordinator, which calls these methods by name.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace

@@ -6,8 +6,6 @@ the local steps that workers lack, checks the invariants, and sums up the statis
 cannot be checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -6,8 +6,6 @@ table of outages worse. Then it is tried with a second delay, where that has rea
 must pass all further searches that the check would then run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The changes of a control plane that may remove a hazard. Those of its machines are the ones that the table of outages tries."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """A change of a user's files that may remove a hazard."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.failover_search.reading import ClusterFiles

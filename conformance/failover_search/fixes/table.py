@@ -1,7 +1,5 @@
 """Compares the table of outages with and without a remedy, since the search has no clock and cannot see a longer outage."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.failover_search.reading import ClusterFiles

@@ -6,8 +6,6 @@ A fix that would exceed that budget is marked `not tested`. The searches of a fi
 their order, so the number of processes changes no result either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field, replace

@@ -10,8 +10,6 @@
   The model uses the quota's tightest limit on pods or their resources, less what the other workloads use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from copy import deepcopy
 from dataclasses import replace

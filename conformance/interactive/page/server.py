@@ -5,8 +5,6 @@ its own DNS name. So every path starts with a random token, and `Host` must name
 start; a request selects among them, and never becomes a path.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 import secrets

@@ -4,8 +4,6 @@ The site keeps no position. Each request has a whole `Place`, which the browser 
 and the back button need nothing here. A place can only choose among scenarios and settings that the site lists: it names no file.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Shows the state in the exploration of a design. Its stores and turns refer to all that the search has memoized."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.conformance.designs.exploration.system import DesignedSystem, State

@@ -5,8 +5,6 @@ drawn apart from the machines. A fault and the takeover after it are one step. A
 disappears, whereas Kubernetes keeps it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 

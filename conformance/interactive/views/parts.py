@@ -4,8 +4,6 @@ A view consists of `Part`s. Their names stay the same along a path, so two views
 part what the last step did to it.
 """
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from msgspec import Struct

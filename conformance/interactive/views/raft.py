@@ -1,7 +1,5 @@
 """Shows a Raft cluster: the reference's nodes, the members of etcd, or the nodes of a third party's library."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.explore.plain import GlobalState, UnderWay

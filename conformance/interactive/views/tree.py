@@ -1,7 +1,5 @@
 """Shows the state of any model as a tree of fields, and gives the same state to CEL as data."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set

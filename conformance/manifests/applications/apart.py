@@ -4,8 +4,6 @@ The rule "no pod of web runs beside one of db" is true of an overlay that has on
 nothing, so the rule must not hold. The other applications are not rendered to find out, since a pull request may not reach them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 This happens at each run, so a new chart, overlay or Application is checked without a change of the configuration.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

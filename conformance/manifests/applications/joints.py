@@ -7,8 +7,6 @@ of all those from which the rule may read. The built-in properties stay with the
 Only Flux, Argo CD and helmfile tell which applications share a cluster. Two overlays may as well be two environments (`apart`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

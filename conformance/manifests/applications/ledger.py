@@ -1,7 +1,5 @@
 """Collects the demands that the reading of manifests has met, since many applications that use one give no result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

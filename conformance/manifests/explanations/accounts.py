@@ -5,8 +5,6 @@ what the deployed version already had. A property that was observed to fail neve
 the claim, and reported as not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterator, Sequence
 
 from kubeproof.conformance.manifests.explanations.inherited import Inheritance

@@ -1,7 +1,5 @@
 """Reduces a violation to what a reader needs first: one short sentence, the cause, its line, and the steps that matter."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ Service's selector. The advice says what to keep from the deployed version. A na
 too. Unlike the patches of `remedies`, it is only text, and is not verified by another exploration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.explanations.narratives import format_ref

@@ -6,8 +6,6 @@ for a rendered object the changed lines of its sources are compared with the fie
 and never decides a verdict.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

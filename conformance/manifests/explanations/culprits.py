@@ -4,8 +4,6 @@ What is stuck has `causes`, each of which belongs to some fields. An outage has 
 This only places a finding, and never decides a verdict.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

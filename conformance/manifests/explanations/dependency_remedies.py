@@ -5,8 +5,6 @@ quorum can start them in parallel. As in `remedies`, each candidate is only a gu
 manifests` recommends it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 

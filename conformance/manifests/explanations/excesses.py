@@ -3,8 +3,6 @@
 The search finds them, and they then join the risks of the input, which a user can forbid or accept.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.manifests.model.cluster.inventory import find_autoscaler_limits, is_built_in

@@ -5,8 +5,6 @@ reproduce the violation, the verdict is `violated`, and otherwise the file is in
 file is read, so that listing the formats stays cheap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.explanations import SYSTEM

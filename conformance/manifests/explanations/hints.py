@@ -1,7 +1,5 @@
 """Says what to try for a violation that no explored change has fixed, and recognizes replicas that compete for one claim."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

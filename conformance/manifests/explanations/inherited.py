@@ -9,8 +9,6 @@ Only a counterexample excuses a violation, and only a finished search shows that
 a gap of its property.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property

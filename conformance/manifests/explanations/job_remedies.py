@@ -4,8 +4,6 @@ If a PodDisruptionBudget selects such pods, they either block all evictions, or 
 `model/cluster/jobs.py`). If they share a ReadWriteOnce volume with a running pod, they can start only on its node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.manifests.explanations.narratives import format_ref

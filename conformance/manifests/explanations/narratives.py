@@ -5,8 +5,6 @@ pod web-1 from node-2", and ends with what is stuck and why. The steps of the in
 happens in them. Each step also carries the nodes and pods that it has changed, so that reports can draw the cluster.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import groupby

@@ -5,8 +5,6 @@ The outage of a single pod is otherwise tolerated, since a drain or a failure ca
 pod from starting, nor if the user has ruled that pod out, with `Recreate` or `maxSurge: 0`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.cluster.inventory import find_autoscaler_limits, is_built_in

@@ -6,8 +6,6 @@ only if the change touches what decides that: the kinds, replicas and strategies
 If that search does not finish, it has shown nothing, and the outage is a gap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -4,8 +4,6 @@ No container runs in the search, so it cannot notice that two databases write to
 side by side. Such a remedy passes its test and may still destroy data. It therefore names that, and is offered last.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.manifests.explanations.paces import Pace

@@ -6,8 +6,6 @@ custom object's name in all messages, and translates each suggested patch of a s
 suggestion is dropped if no field expresses it, or if that field would change more than was explored.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from copy import copy

@@ -4,8 +4,6 @@ One pod at a time suits three replicas. For a hundred it makes each drain and ro
 40 of them at a time has shown that it can spare those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ which None removes a field. Such a patch replaces a list as a whole, which would
 containers becomes a strategic merge patch instead (`derive_container_patch`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ and match nothing in the user's cluster. So a patch gets a placeholder, which th
 A patch of objects that the user has rendered must still apply to them, so it keeps the name and gets a comment.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ over zones; if a pod stays pending, whatever addresses the scheduler's message. 
 explores the changed manifests before `kubeproof manifests` recommends it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import count

@@ -4,8 +4,6 @@
 gets its source lines, a narrative, suggested fixes and, with `--out`, a Run file.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Collection, Hashable, Iterable, Sequence

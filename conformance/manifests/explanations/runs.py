@@ -36,8 +36,6 @@ The events have these actions, with their `args` in brackets:
 Every event also has `args.sentence`, which describes it in English. A replay compares neither these sentences nor `places`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import zip_longest

@@ -5,8 +5,6 @@ some workloads and keeps the rest. `narrow_selector` looks for one label that te
 else as a `NotIn` expression.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template

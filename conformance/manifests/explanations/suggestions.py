@@ -8,8 +8,6 @@ This is a best-first search over combinations of remedies. It is bounded by a nu
 machine gives the same advice.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -5,8 +5,6 @@ Job. They are proposed when `--forbid` makes such a hazard a violation, and `sug
 recommended.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.conformance.manifests.explanations.narratives import format_ref

@@ -6,8 +6,6 @@ the first that produces the change. A key may change other things as well, so `s
 rendered.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

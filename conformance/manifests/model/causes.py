@@ -20,8 +20,6 @@ These causes are told apart:
 replicas, further causes are sought only in three worst-case orders of steps.
 """
 
-from __future__ import annotations
-
 from enum import StrEnum, auto
 from typing import NamedTuple
 from urllib.parse import quote, unquote

@@ -18,8 +18,6 @@ What a rollout leaves is computed once, for the replicas that it applies. If an 
 (`rollout+scale`), the pods that it takes count as a further loss.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 

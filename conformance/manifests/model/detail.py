@@ -6,8 +6,6 @@ terminating pods, and one about phases gets those, but no counters. It also keep
 such as the condition that a Job's `podFailurePolicy` names. Otherwise a verdict would depend on what else an invariant mentions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

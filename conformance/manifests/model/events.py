@@ -5,8 +5,6 @@ Events can be combined: `rollout+drain` happen concurrently, and `bad_rollout,un
 such an expression into a sequence of `Stage`s, which always starts with the installation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

@@ -9,8 +9,6 @@ their lowered thresholds from `find_floors` and `find_tied_claims`, and `results
 remaining violations.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from math import ceil

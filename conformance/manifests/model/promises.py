@@ -3,8 +3,6 @@
 The `Promise` is part of each state of that stage, and `properties` compares it with the ready pods.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple

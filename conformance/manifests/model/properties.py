@@ -8,8 +8,6 @@ and no pod is stuck. Users' CEL invariants can be of either sort, and have searc
 The safety check runs for every state, so it is memoized by the numbers of ready pods (`ready_counts`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 

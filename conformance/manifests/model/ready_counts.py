@@ -4,8 +4,6 @@ All counts are packed into one integer, with a field of bits for each. That of a
 addition for each node, and the sum is a cheap key for the violations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count, islice
 from typing import NamedTuple

@@ -10,8 +10,6 @@ number per node. A pod's *slot* is the index of its node, or NOWHERE. `model/wor
 whenever code of `impl/` must be called.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
 from typing import NamedTuple

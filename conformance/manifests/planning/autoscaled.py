@@ -8,8 +8,6 @@ The further pods may take the room of a workload that has no autoscaler, or be p
 notices this, so it is repeated at the further sizes.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ speed of the machine, so work is counted in abstract units instead. The search c
 `Exhausted` when the budget is used up, and periodically checks the user's time and memory limits.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.run.limits import LimitReached, Limits

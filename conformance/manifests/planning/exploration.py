@@ -5,8 +5,6 @@ effort, so that a hard group does not delay the easy ones. `results/conclusions.
 undecided is `unknown`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import nullcontext

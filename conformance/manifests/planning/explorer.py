@@ -4,8 +4,6 @@ A change of one template often renders the same objects for many clusters or fil
 need the same searches: of the change, of its base, and of each suggested fix. Later runs find the results in the cache (kept.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from copy import copy
 from dataclasses import dataclass, field, replace

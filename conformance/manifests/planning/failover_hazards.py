@@ -6,8 +6,6 @@ a write without a response, though for one workload at a time.
 It runs only briefly here, so it can miss hazards, and does not change the verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ equals another. So an exploration without a counterexample also serves for other
 the names in its steps derive from the pod templates.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ event. A joint task follows where that independence is in doubt: if groups may c
 Service. Invariants have tasks of their own, each with the groups that they read together.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 

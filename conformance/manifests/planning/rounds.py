@@ -4,8 +4,6 @@ A search has a short first round, which decides most workloads, and then one wit
 so they end alike on every machine. With `--time-limit`, longer rounds follow for what is still `unknown` (`turns`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Runs the searches of applications that have all been read, so that no failed build waits for the search of another one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from dataclasses import replace

@@ -5,8 +5,6 @@ rounded, and pods do not divide evenly among zones, so a size between the limits
 that agree in all those comparisons, the smallest stands for the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from math import ceil
 

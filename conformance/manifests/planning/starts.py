@@ -7,8 +7,6 @@ one, so events also start with all autoscaled workloads at their minimum. `autos
 Each `Start` is a modified `Problem`. `exploration` searches them separately and merges the verdicts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The unit of work of `kubeproof manifests`: some workloads under one event. `plan` makes tasks, and workers run them."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Each turn checks the whole application again: the change, its base and the fixes
 clock may stop a turn anywhere, so such a turn takes away nothing that an earlier one has decided.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy

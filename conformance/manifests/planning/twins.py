@@ -9,8 +9,6 @@ The second task also gets the number of states, which are then its own states un
 budget of the suggestions depends on which searches have happened to run before.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable
 from dataclasses import replace

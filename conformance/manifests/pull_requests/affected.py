@@ -6,8 +6,6 @@ names it, behaves as in the base. Unlike `cluster.groups`, this reads objects th
 any doubt makes a link.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence

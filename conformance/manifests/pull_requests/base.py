@@ -5,8 +5,6 @@ directory meanwhile, so both sides have the same relative paths and names. An ap
 unless its release has changed. One that cannot be rendered counts as unchanged if all its files and its owner are.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -7,8 +7,6 @@ kubeproof assumes that a `command` reads the paths on its command line. If the c
 other changed files, too, so those are only named.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence

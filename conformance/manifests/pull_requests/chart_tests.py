@@ -7,8 +7,6 @@ If a pull request changes both the chart and these values, the base is rendered 
 rendering counts. So a renamed key is no change. Test values with which the base cannot be rendered are named as not checked.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import replace

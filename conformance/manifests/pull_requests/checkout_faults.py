@@ -1,7 +1,5 @@
 """Finds what the checkout of a runner lacks. Both sides of a pull request lack the same, so it would look like an old error."""
 
-from __future__ import annotations
-
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence

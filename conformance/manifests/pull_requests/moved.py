@@ -4,8 +4,6 @@ An application borrows only what its pods name or are selected by (inputs/gitops
 and would hide just the object that shows the mistake. Other objects move from one application to another.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -8,8 +8,6 @@ Helm's answer can be wrong in both directions. A rewrite that changes no output 
 reached if another change of the same template has an effect, or if the chart generates random values.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress

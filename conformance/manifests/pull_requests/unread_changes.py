@@ -6,8 +6,6 @@ objects, the stand-ins, what pods lack, and the objects of other kinds that inva
 every violation that the search could find.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 

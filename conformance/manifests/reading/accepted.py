@@ -10,8 +10,6 @@ This module parses both into an `Acceptance`, which can tell whether it covers a
 or of a kind are errors, so that a typo does not go unnoticed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -3,8 +3,6 @@
 `changing` and `review/` read it. They run before the search, which knows no ConfigMaps and no Secrets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress

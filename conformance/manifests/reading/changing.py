@@ -10,8 +10,6 @@ Applying a release does more than replace objects, and this module works out the
 *stand-in* is the built-in workload that represents a custom resource.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ Both cost a run of Helm. So they happen only if an update is rejected, if a rele
 uses a new custom kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache

@@ -4,8 +4,6 @@ A template may have altered a value in any way. So the chart is also rendered wi
 is hidden if it has a word that only the true rendering has.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress

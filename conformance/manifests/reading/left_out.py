@@ -5,8 +5,6 @@ imitates only roughly. A pass would then be a false guarantee. So each event tha
 tells the user how to accept the omission (`accepted`). In a pull request, it is only named as not checked.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ Everything that it assumes or omits on the way becomes a sentence in `Inputs`, s
 on. A *saved* object is one from a dump of a live cluster.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace

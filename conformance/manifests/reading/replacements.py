@@ -1,7 +1,5 @@
 """Handles the updates that the API server rejects. A user who accepts one replaces the object by hand before the release."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from copy import deepcopy
 

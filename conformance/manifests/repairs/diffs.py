@@ -4,8 +4,6 @@ Git needs the replaced lines and one line of context. If one of these is confide
 refers to the old text only by positions (gitformat-pack, "Deltified representation").
 """
 
-from __future__ import annotations
-
 import json
 import os
 import zlib

@@ -1,7 +1,5 @@
 """Derives and applies edits. Each counts the lines of the file as it is in the working tree, so they can be combined."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence

@@ -5,8 +5,6 @@ counts only if the whole check with it has fewer failures, and neither a new fai
 The search is bounded by a number of checks, so every machine writes the same diff.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property

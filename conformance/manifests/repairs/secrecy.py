@@ -1,7 +1,5 @@
 """Tells which lines of a file may be confidential. Templates and broken files cannot be parsed, so it goes by indentation."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import PurePath

@@ -4,8 +4,6 @@ A value may be written in several layers: a patch of an overlay, a HelmRelease, 
 highest layer that has the field is the likeliest. Only rendering can tell for sure, so there are further candidates.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Checks a pull request again with some edits, in a copy. The working tree is only read."""
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Callable, Iterable

@@ -4,8 +4,6 @@ The actions of a template are masked, so that its literal fields can be changed.
 kustomize patches, is read as YAML in its place.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

@@ -8,8 +8,6 @@
 Only the statements that apply to the given input are returned.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from itertools import product

@@ -3,8 +3,6 @@
 Helm accepts values that no template reads, so a misspelt key would leave the defaults to be checked in its place.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Merges the results of the tasks of a `Plan` into one `Outcome` per event, and says why a search did not finish."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 from typing import NamedTuple

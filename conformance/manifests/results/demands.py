@@ -3,8 +3,6 @@
 Reading the applications fills a `ledger`, and the results tell which invariants were checked in which events.
 """
 
-from __future__ import annotations
-
 import glob
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice

@@ -3,8 +3,6 @@
 The invented cluster has spare nodes, so a rollout may finish there that never does in the user's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

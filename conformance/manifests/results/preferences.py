@@ -4,8 +4,6 @@ By default the search lets these scores count, as they do in a cluster whose nod
 can end up in one zone although another is free, and `kubeproof failover` assumes that they do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.cluster.inventory import Inventory

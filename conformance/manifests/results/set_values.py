@@ -4,8 +4,6 @@
 itself has the true values. Errors of reading come before there are objects, so `reading/hidden_values.py` takes care of those.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from base64 import b64encode

@@ -3,8 +3,6 @@
 A run that has a gap or invalid input shows nothing about them. Nor does that of a pull request, which omits what is unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.manifests.reading.accepted import FILE, LEFT_OUT, Acceptance, Usage

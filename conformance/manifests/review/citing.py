@@ -5,8 +5,6 @@ chart or to a patch of its overlay, but only if these have the very value that w
 quotes for the commands that know only a line, and so have to read its file again.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -8,8 +8,6 @@ Helm 4.2 was confirmed to behave like this on Kubernetes 1.34.3. The orders of A
 real programs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@
 (`left_out`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.limits import Limits

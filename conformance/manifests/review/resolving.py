@@ -10,8 +10,6 @@ Secrets come from operators, and accounts from other repositories, so such a nam
 `reading/changing.py` covers the objects that a change removes, and `ordering` those that come too late.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 

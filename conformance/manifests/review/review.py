@@ -3,8 +3,6 @@
 `reading` reviews the new version as a change of the deployed one, and the deployed one alone, so that `--only-new` can compare.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import NamedTuple

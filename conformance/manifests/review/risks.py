@@ -4,8 +4,6 @@ Its `Effect` is its class in the contract of docs/ci.md. A certain fact becomes 
 the search becomes a gap. The others fail nothing, unless the user forbids them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple

@@ -4,8 +4,6 @@ With a misspelt selector, a Service has no pod to lose, so every search holds. T
 of these is certain.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches

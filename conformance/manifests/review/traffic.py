@@ -5,8 +5,6 @@ the manifests instead: a missing readiness probe, a missing preStop hook, and a 
 manifests` reports these *hazards* as notes, or as violations if the user names them with `--forbid`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

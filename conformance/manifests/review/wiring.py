@@ -5,8 +5,6 @@ depends on an order of steps, so their counterexamples have none. They belong to
 The conditions of autoscalers are those of pkg/controller/podautoscaler.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple

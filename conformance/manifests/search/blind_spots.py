@@ -4,8 +4,6 @@ Some apply before a search: the invariant is then not evaluated, since an invent
 Others only omit states, so that a violation is real, and they matter only if none is found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from kubeproof.conformance.manifests import simplifications as declared

@@ -9,8 +9,6 @@ combines the bounds of the workloads of a group.
 only as often as the event removes it, and an upgrade may end after any node.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

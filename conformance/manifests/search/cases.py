@@ -1,7 +1,5 @@
 """Builds what an invariant may see of one workload of equal pods, for each number of ready pods that its `Bounds` allow."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

@@ -11,8 +11,6 @@ workloads matter to it in only three ways:
 counting can never cause a violation to be reported.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property

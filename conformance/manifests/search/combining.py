@@ -6,8 +6,6 @@ need occur, since the groups share their nodes and the order of their release. S
 `examination` looks for with real steps.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ the next state of the path. `walk` does the same for the step keys in a Run file
 violation without a search, and `imitate` for the steps that an equal workload has taken.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 

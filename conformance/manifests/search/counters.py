@@ -5,8 +5,6 @@ In a rollout, a Deployment adds up two statuses, which are from different moment
 controller shrinks the old ReplicaSet by those same statuses, and that of the new one only grows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from itertools import product
 

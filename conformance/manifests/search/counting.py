@@ -5,8 +5,6 @@ lead to, for any number of replicas, so it is enough to evaluate the invariant f
 prove an invariant. An offence is a *suspect*, which `examination` looks for with real steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import islice, product

@@ -4,8 +4,6 @@ Invariants that read the same simplified fields share a search (`detail.py`). If
 their fields comes first. It is too large to finish, but its walks refute most of the false ones for the price of one search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Kubernetes reports the first obstacle that a request meets. This module finds al
 one, and so that repairing one does not make the next look new.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

@@ -4,8 +4,6 @@ Evaluating CEL takes far longer than a step, and most steps change nothing that 
 remembered by a *projection* of the state: a number for each object, which is equal for objects that agree in these fields.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Hashable, Sequence
 from functools import lru_cache, partial

@@ -12,8 +12,6 @@ An over-approximation has more behaviours than the cluster, so it can only prove
 When a search exceeds its effort, walks look for the remaining suspects. `tasks` calls `examine` for each task.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

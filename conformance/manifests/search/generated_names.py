@@ -4,8 +4,6 @@ A pod of the Deployment `web` has a name such as `web-5d8f7c9b4-x2x7q`, and the 
 `startsWith("web-")` and `== "db-0"` have their real values, but `endsWith("q")` and `== "web-5d8f7c9b4-x2x7q"` do not.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """A walk that follows a path of the search on numbers (`scaling`) with real steps, and so turns it into a counterexample."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy

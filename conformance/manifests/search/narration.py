@@ -6,8 +6,6 @@ computes the key by which a replay recognizes a step. `counterexamples` drives i
 `explanations/narratives.py`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Container, Iterable, Iterator
 from typing import NamedTuple, TypeGuard

@@ -5,8 +5,6 @@ their nodes, nodes with their taints, and workloads and budgets with their statu
 is stored, as for hooks and in older Runs, it is what its controller would compute.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Iterator, Sequence
 from functools import cache

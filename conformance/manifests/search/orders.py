@@ -6,8 +6,6 @@ one that may be slow, so that the result blames no other. None of these searches
 (`model/steps/skipping.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ drain. So a part is searched with budgets as generous as if all others were heal
 move is noted as *held*: the group may converge there.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

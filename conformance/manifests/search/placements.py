@@ -5,8 +5,6 @@ here (`Traits.is_uniform`), so the next decision depends on the numbers alone. T
 the search also passes through every installation of fewer replicas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from copy import copy
 from functools import cache, cached_property, partial

@@ -5,8 +5,6 @@ invariant holds. For a single fault they are added as the scheduler installs the
 there they go wherever the hard rules and the volumes allow. If a branch gets all its pods, the invariant needs its search.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS
 from kubeproof.conformance.manifests.model.state import Memo
 from kubeproof.conformance.manifests.model.world.world import Scope, World

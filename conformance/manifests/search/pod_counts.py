@@ -4,8 +4,6 @@ Whatever a filter reads, it keeps no more pods than there are. If it keeps every
 So such an invariant holds if it does for every number that `bounds` leaves possible. Otherwise it needs its search.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A rule with a percentage may fail at any size, because of rounding. But if the l
 smaller one, and the rest of a census is arithmetic. So only the sizes that are not proven here need their own exploration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 

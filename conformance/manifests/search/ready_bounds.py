@@ -4,8 +4,6 @@ A search omits most orders in which the containers of a pod start and stop (`sim
 ready in any of the omitted states. So if the ready pods alone always meet the bound, these states cannot break it.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant

@@ -3,8 +3,6 @@
 `create_generation` lets a workload's controller create all pods of one version, and finds the nodes that they can use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ differs only in its pods. Two scores read these:
 If there are too few pods to make each node of the block one of those, another node wins, and so no node gets more than k.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.impl.scheduler.framework import PodInfo

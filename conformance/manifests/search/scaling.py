@@ -7,8 +7,6 @@ the floor. That allows more than a cluster does, so this search only proves. `gu
 `sync` repeats the arithmetic of impl/controllers/deployment.py for two ReplicaSets, and a test compares them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from heapq import heappop, heappush

@@ -8,8 +8,6 @@ A search stops when its effort is exhausted, and can be resumed. For state space
 walks (`walkers`), which find violations but prove nothing. `examination` decides which of the two runs when.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field

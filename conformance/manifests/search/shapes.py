@@ -5,8 +5,6 @@ the phase that its pod reaches, and a claim by where its volume can be. A worklo
 twin. `sharing` uses this for the parts of a group, and `twins` for whole groups.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any

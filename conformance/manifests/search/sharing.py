@@ -5,8 +5,6 @@ Charts often have one budget for all their Deployments. Without it, the group wo
 then looks for with real steps of the whole group. `Traits.is_separable` and `Sharing.is_applicable` list what it assumes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

@@ -6,8 +6,6 @@ pods within the limits of the new size. If an autoscaler raises that size meanwh
 it, they shrink in proportion, whichever of their pods are ready (`Tally._fewest_if_lowered`).
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.planning.sizes import count_replaced

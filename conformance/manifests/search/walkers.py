@@ -5,8 +5,6 @@ node and every replacement slow. So `Directed` and `Halfway` build such worst ca
 random kinds of actors slow or fast for a whole walk. A walk can find a violation, but never proves that there is none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import partial
 from itertools import islice

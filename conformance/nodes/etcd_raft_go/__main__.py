@@ -3,8 +3,6 @@
 Without a Go compiler it prints a note and succeeds, since the adapter is optional.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 

@@ -4,8 +4,6 @@ The work is done by `Program` in ../programs.py, which builds all Go and Rust ad
 exports for it.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.nodes.programs import ETCD
 
 SOURCES = ETCD.sources

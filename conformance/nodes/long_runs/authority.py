@@ -4,8 +4,6 @@ A violation here need not do harm in the same run, so it is noted, and the run g
 right if it is right under the membership before it or the one after it.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection
 from enum import StrEnum

@@ -4,8 +4,6 @@ The calm also does what Raft expects of an application and its administrator. It
 takes a snapshot for a new member, and shuts down removed members once the others no longer need their votes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 from math import ceil

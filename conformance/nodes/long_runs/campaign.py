@@ -3,8 +3,6 @@
 Runs are counted in the order of their seeds, and the budget is one of steps. So the outcome is the same on every machine.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import closing

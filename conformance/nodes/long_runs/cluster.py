@@ -1,7 +1,5 @@
 """The members of one run and the messages between them. Every step goes through here, and is checked."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kubeproof.conformance.nodes.causes import name_panic

@@ -1,7 +1,5 @@
 """Draws the size of a run, the options of its nodes, and the trials of its calm. The storm draws its own kinds of event."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Annotated, Literal, get_args

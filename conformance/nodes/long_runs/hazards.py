@@ -3,8 +3,6 @@
 A bug belongs here only after it was confirmed without kubeproof, and has a page under findings/.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.nodes.long_runs import authority, cluster, reads, safety, stalls

@@ -1,7 +1,5 @@
 """Starts the implementation that `--node` names, for long runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

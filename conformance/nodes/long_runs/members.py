@@ -1,7 +1,5 @@
 """The interface of a member in a long run. Unlike the explorer's `Node` it has one state, which only moves forward."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple, Protocol
 

@@ -1,7 +1,5 @@
 """The network of a storm, which decides what may be delivered next. It loses, repeats, reorders and holds back messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from random import Random
 

@@ -3,8 +3,6 @@
 Most steps, such as ticks and heartbeats, change nothing that a member reports. So a response is decoded only when it is new.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The properties that long runs check, and the Failure that names one of them with its cause."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Checks the reads of a run. The state machine is the log itself, so a read is linearizable if its index is recent enough."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

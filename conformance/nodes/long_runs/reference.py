@@ -3,8 +3,6 @@
 It is the application of the explored model (systems/raft/model/process.py), whose state is here neither exported nor restored.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import fields, replace

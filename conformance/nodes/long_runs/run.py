@@ -1,7 +1,5 @@
 """Takes one long run, from its seed or from a script, and returns its failures."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

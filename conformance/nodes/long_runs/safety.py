@@ -3,8 +3,6 @@
 A ledger finds more than a comparison of the present states would, since members compact and overwrite their logs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from kubeproof.conformance.nodes.long_runs.members import REQUEST_SNAPSHOT, SNAPSHOT, VOTE_REQUEST, View, is_change

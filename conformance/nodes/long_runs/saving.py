@@ -1,7 +1,5 @@
 """Writes a failed long run as a Run, whose header has all that `kubeproof replay` needs to repeat it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

@@ -4,8 +4,6 @@ A smaller run counts only if it fails with the same cause. The work is limited b
 every machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from msgspec import structs

@@ -4,8 +4,6 @@ A cause must not hide another. So a refusal counts only if the candidate would h
 is named first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from itertools import takewhile
 

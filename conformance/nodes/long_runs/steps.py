@@ -1,7 +1,5 @@
 """The records of a run: messages in flight, and the steps that members have taken."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec import Struct

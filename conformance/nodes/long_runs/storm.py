@@ -4,8 +4,6 @@ Each storm draws how often each kind of event and fault occurs, and omits some k
 which a delivery names the step that has sent the message. So any part of a script can be played, which shrinking relies on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from random import Random

@@ -1,7 +1,5 @@
 """Words the steps of a long run. Of the calm, it tells only those that change something, and only the first of those."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.nodes.long_runs.calm import FIRST_LABEL

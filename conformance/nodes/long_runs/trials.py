@@ -1,7 +1,5 @@
 """What a cluster must be able to do once it has converged. Each trial leaves it converged again."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 

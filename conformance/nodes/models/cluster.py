@@ -4,8 +4,6 @@
 ../cluster.py build the model. Unlike `raft_nodes`, it can model FIFO connections that break, as libraries on TCP have them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.conformance.explore.system import Model

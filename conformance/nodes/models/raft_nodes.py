@@ -4,8 +4,6 @@ Such scenarios are written for the reference's model, with the options of `Setup
 the node and budgets of the generic cluster (../cluster.py), and rejects those that only the reference supports.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field, replace
 from functools import wraps

@@ -3,8 +3,6 @@
 Usage: `python -m kubeproof.conformance.nodes.pysyncobj [VERSION...]`. Without arguments it installs all supported versions.
 """
 
-from __future__ import annotations
-
 import sys
 
 from kubeproof.conformance.nodes.pysyncobj import versions

@@ -10,8 +10,6 @@ index in the journal is the one that was stored with the last term or vote. The 
 that does not run here.
 """
 
-from __future__ import annotations
-
 import tempfile
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -9,8 +9,6 @@ them. When a connection breaks, the held messages are lost. A delivery follows t
 Two settings of the transport are changed: an idle connection never times out, and a broken one is reestablished immediately.
 """
 
-from __future__ import annotations
-
 import pickle
 import select
 import socket

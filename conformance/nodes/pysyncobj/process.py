@@ -5,8 +5,6 @@ attributes, by their mangled names, to and from the hashable `Local`. The librar
 in-memory transport through the library's own interface, its clock is frozen, and it does not tick by itself.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ recognise them, it renames the nodes: node i becomes `numbers[i - 1]`. Numbers o
 indices, and the commands in the log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ those of the exploration.
 This module sends the schedules to the process (scratch_process.py), and compares the results.
 """
 
-from __future__ import annotations
-
 import pickle
 import subprocess
 import sys

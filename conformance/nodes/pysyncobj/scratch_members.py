@@ -5,8 +5,6 @@ Messages are passed in memory, and only if their sender has really sent them. sc
 ones, and over_tcp_members.py replaces the transport by real sockets.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Hashable
 from pathlib import Path

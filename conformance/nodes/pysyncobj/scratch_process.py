@@ -3,8 +3,6 @@
 It reads pickled schedules from standard input, runs each on a new cluster, and writes the pickled results to standard output.
 """
 
-from __future__ import annotations
-
 import pickle
 import sys
 import tempfile

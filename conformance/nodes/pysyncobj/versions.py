@@ -3,8 +3,6 @@
 They are installed side by side (../installed.py), so that the same scenario can be run on the versions before and after a fix.
 """
 
-from __future__ import annotations
-
 import logging
 import socket
 from types import ModuleType

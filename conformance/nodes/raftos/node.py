@@ -11,8 +11,6 @@ States omit the numbers of requests. These only decide when a leader that gets n
 do so at any time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from kubeproof.conformance.explore.counterexample import Way

@@ -6,8 +6,6 @@ sends. Timers expire only as explicit events. raftos was written for the asyncio
 where it matters.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import io

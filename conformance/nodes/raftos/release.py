@@ -4,8 +4,6 @@ It is no dependency of kubeproof. `kubeproof adapters` installs it into a cache 
 imported.
 """
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -5,8 +5,6 @@ replay nothing is loaded. Each node starts once, and again at each restart from 
 step, its state and the messages that it sends must equal those of the exploration.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from multiprocessing import get_context

@@ -7,8 +7,6 @@ during a step or at a `Point`, which identifies one request across runs. For exa
 All are plain values, so that they can be sent to worker processes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Literal, NamedTuple
 

@@ -9,8 +9,6 @@ operator may still act on a timer. So a step has *converged* only when its state
 changed for the test's *patience*.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import NamedTuple

@@ -7,8 +7,6 @@ plain values, so that a worker process can return it.
 `OnlineChecker` is the callback through which the caller can end a step or a test early.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import Literal, NamedTuple, Protocol

@@ -5,8 +5,6 @@ the TLS context, the runtime for pods, and the watchdog. Each test gets a fresh 
 executed by play.py.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 import time

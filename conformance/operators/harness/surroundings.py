@@ -5,8 +5,6 @@ db:5432=localhost:6000` forwards one pod or Service to a server of the user's. `
 sandbox/network.py and sandbox/stubs.py put these settings into effect.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterable

@@ -7,8 +7,6 @@ A plan is only data, and must be safe to take from others. It cannot name a comm
 code or direct the operator to another cluster. Only `deploy` gives the command arguments: those of the operator's manifests.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

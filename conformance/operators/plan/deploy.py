@@ -1,7 +1,5 @@
 """Reads `deploy` of a plan, which names the operator's own chart or manifests. installation.py renders them."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads the simple values of a plan, with errors that name the file, the line and the field."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

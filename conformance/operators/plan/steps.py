@@ -1,7 +1,5 @@
 """Reads the `steps` of a plan, and writes them back. harness/control_plane/steps.py takes them."""
 
-from __future__ import annotations
-
 from typing import Any, cast, get_args
 
 from kubeproof.conformance.operators.harness.inputs import Selection, Step, Verb

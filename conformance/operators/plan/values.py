@@ -1,7 +1,5 @@
 """Finds the `values` and the keys of `set` in a plan's `deploy` that no chart uses. Helm takes them without complaint."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

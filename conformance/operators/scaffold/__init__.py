@@ -17,8 +17,6 @@ also needs a sign that this builds the operator. It fills the plan in as follows
 - The samples get a `namespace` of their own, if none of them names one and the operator seems to watch all namespaces.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping, Sequence

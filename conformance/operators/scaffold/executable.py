@@ -4,8 +4,6 @@ kubebuilder builds `bin/manager`, but many projects rename that. The same folder
 project's other programs, such as a CLI.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Says what a first plan leaves out: samples that cannot be used, and kinds of the operator that no step creates."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path

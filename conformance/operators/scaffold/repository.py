@@ -1,7 +1,5 @@
 """Searches an operator's repository for the objects that it has, and for what installs the operator."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ or else one whose domain occurs in the operator's source code.
 Examples go stale, so each must pass the reference's API server.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Writes the steps of a first plan: they create the chosen samples, change them, delete them, and create them again."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Decides which rows the user has accepted together with the loss of a machine or a process."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.outages.advice.effects import list_effects

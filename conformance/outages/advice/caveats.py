@@ -1,7 +1,5 @@
 """The sentences around the table: what else a failure does, and what all times rest on."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from math import inf
 

@@ -1,7 +1,5 @@
 """The changes to a cluster that fixes.py tries, each with the sentence that tells users how to make it."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from copy import deepcopy

@@ -1,7 +1,5 @@
 """What is wrong with a cluster apart from its limits, what looks like a mistake in its files, and what was not understood."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

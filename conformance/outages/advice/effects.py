@@ -1,7 +1,5 @@
 """Finds what a failure does permanently, although the writes of users recover: the table has no column for that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from math import inf

@@ -1,7 +1,5 @@
 """The hazards below the table that come with coordinated leader election, whatever the workloads are."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.run.results.details.failover import FailoverHazard

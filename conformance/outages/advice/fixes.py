@@ -1,7 +1,5 @@
 """Finds a small change after which a limit holds. A change is reported only if the bounds of the changed cluster prove it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Sequence
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The hazards below the table: what the search of `kubeproof explore failover` finds for the user's workloads in each failure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.cluster.api import Api

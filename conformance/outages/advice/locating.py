@@ -1,7 +1,5 @@
 """Finds the line that a user has to edit for a change of changes.py, by comparing the cluster before and after it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

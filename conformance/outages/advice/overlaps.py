@@ -3,8 +3,6 @@
 Even the default timers allow two. So a cluster is compared with these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from fractions import Fraction

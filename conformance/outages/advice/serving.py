@@ -1,7 +1,5 @@
 """Finds how soon a server that does not serve has to be stopped, if no setting makes its clients leave it."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.outages.advice.caveats import name_some

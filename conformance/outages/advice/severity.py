@@ -4,8 +4,6 @@ Most clusters take minutes to leave a server that does not serve, and many never
 fault that they have not asked for fails the check only if its process is down, and the cluster may never recover from that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from math import inf
 

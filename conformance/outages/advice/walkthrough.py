@@ -1,7 +1,5 @@
 """Goes through a procedure step by step: who votes after each, which further loss would be permanent, and what avoids that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from math import ceil, inf
 

@@ -1,7 +1,5 @@
 """Finds out whether a fix makes the table of outages or its quick search worse. Such a fix is not called tested."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from math import inf

@@ -25,8 +25,6 @@ A recovery is a chain of waits, and its bound adds up the worst case of each, an
   volume takes 6 minutes more.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """The further faults of a server of k3s, which is one process: it exits if any of its components does."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.faults import Fault, Schedule
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import BUNDLED, KUBELET

@@ -10,8 +10,6 @@ kubeproof cannot bound the outage, and says `unknown`, if a request of the elect
 only some replicas have the gate, or the release is older than 1.33.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache, cached_property
 from math import floor, inf

@@ -5,8 +5,6 @@ them, but the typical time is that of the most common one. Without this column, 
 healthy nodes off permanently while API writes recover.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

@@ -9,8 +9,6 @@ permanently, the result is `UNKNOWN`. Newer releases of k3s also request the lis
 node that runs only etcd, all servers belong in the list.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.bounds.routing import PROXY_SYNC_S

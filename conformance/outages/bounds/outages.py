@@ -1,7 +1,5 @@
 """Bounds the outages that one failure causes: of writes, of each leader and of each workload."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain, permutations

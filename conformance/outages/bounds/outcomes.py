@@ -4,8 +4,6 @@ A step of a story has one attempt. One of a procedure is retried, and the later 
 ways are followed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple

@@ -10,8 +10,6 @@ Two leaders need all of these:
 The timers alone decide how long it then works, and the faults only decide which of their formulas applies.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction

@@ -10,8 +10,6 @@ kubeproof does not time this. So after a restart of `kubelet on NODE`, or of a k
 node stays ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import chain
 from math import inf

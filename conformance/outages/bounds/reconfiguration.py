@@ -15,8 +15,6 @@ etcd 3.5.30 and 3.6.11 accept an addition whenever the connected voters remain a
 more members. kubeproof always applies the older rule, and names these versions when it reports such a refusal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple

@@ -9,8 +9,6 @@ With the default timers, a leader thus certainly outlasts a `hang` of less than 
 renewal through between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf, isclose
 from typing import NamedTuple

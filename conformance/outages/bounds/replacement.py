@@ -4,8 +4,6 @@ The node lifecycle controller notices a dead node, and taints it when its zone's
 has passed. These timers are in the leader's memory, so all of them start anew whenever the controller manager fails over.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise

@@ -8,8 +8,6 @@ RKE2 the tunnel ends at another process, which is not paused, so after a pause o
 best `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 

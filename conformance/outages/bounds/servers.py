@@ -7,8 +7,6 @@ API servers, of up to 6 election timeouts.
 etcd has PreVote by default since 3.5, so kubeproof assumes it from Kubernetes 1.22 on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from math import inf

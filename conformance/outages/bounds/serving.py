@@ -13,8 +13,6 @@ No restart ends such a fault. If a share of every candidate's requests fails per
 becomes leader, so there is no maximum. A limit is then `VIOLATED` if a simulation exceeds it, and `UNKNOWN` otherwise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 from math import inf, prod

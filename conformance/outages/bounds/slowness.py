@@ -23,8 +23,6 @@ A latency that ends (`for`) always has a maximum, which is at worst that of an e
 coordinated leader election, the maximum is unknown as soon as any timeout may trip.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from math import ceil, inf

@@ -7,8 +7,6 @@ The release is a write, so it needs the API. If the leader may lack the API at t
 stops, the maximum is that of a crash.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from functools import cache

@@ -4,8 +4,6 @@ It lists the same files under `from`, so that all that was read stays in force. 
 cannot pass until the user has decided each open value.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ Only the roles, the numbers, the zones and the version are taken. A file that le
 counted at all.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

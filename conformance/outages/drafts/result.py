@@ -1,7 +1,5 @@
 """Answers with a description to complete: in place of a table for a cluster that would be invented, or else as a fix."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import get_args
 

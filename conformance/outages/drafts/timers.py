@@ -4,8 +4,6 @@ Each installer has its own names for these. So a line counts unless it is known 
 Names are compared in lower case and without separators, so that one pattern finds a flag, a variable and a key alike.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

@@ -5,8 +5,6 @@ default. In the long form, the flag `anonymous-auth` stands for the Authenticati
 only one of the two. So its value is `true`, `false`, the paths that are open, or `unknown`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.outages.inputs.plane import Plane

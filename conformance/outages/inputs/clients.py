@@ -1,7 +1,5 @@
 """Expands the key `clients`, which gives any client of the API an address of its own."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.outages.inputs.description import Description, GivenEndpoint

@@ -1,7 +1,5 @@
 """The keys of the file that describes a control plane. docs/generated/keys.md explains each."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct, field

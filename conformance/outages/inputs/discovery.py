@@ -4,8 +4,6 @@ Kinds are recognised by content, since most of these files are called config.yam
 having no effect, or is a gap. Of the files in a folder, only those that folders.py chooses are read together.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence

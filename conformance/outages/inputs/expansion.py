@@ -4,8 +4,6 @@ An operator with `announces`, such as kube-vip for Services, has pods that never
 for less time than it lacks a leader, because a healthy leader keeps them until its renew deadline.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ so. If the other files leave it open, as when only some Nodes of a dump have the
 failure of a zone might hit that machine too. Such a row can be `VIOLATED`, but is otherwise `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace

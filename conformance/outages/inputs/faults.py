@@ -1,7 +1,5 @@
 """Faults with their times, and the reader of those that users write in stories and procedures."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from itertools import product

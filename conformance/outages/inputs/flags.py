@@ -5,8 +5,6 @@ A flag is irrelevant only if it is listed here. So a new or misspelt one makes t
 A failure that takes a majority of the known members of etcd is a violation whatever the unknown flags are.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches

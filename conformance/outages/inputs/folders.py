@@ -4,8 +4,6 @@ A file that the user names must be understood. But most files of a repository sa
 a folder is first read by itself, to learn its role. Only the files of the control plane and its workloads are then read together.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

@@ -3,8 +3,6 @@
 A gate that no release has may be a misspelling of one that matters, so it stays a gap.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.impl.feature_gates import RELEASES, load_gates

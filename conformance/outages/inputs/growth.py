@@ -1,7 +1,5 @@
 """Adds the records of the machines that a schedule creates, so that the bounds and the simulation know their processes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import count

@@ -4,8 +4,6 @@ A health check exists for these faults, so a cluster that only ever restarts its
 A server that fails requests fails its health checks too: no setup protects clients from one that keeps passing them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Builds the records of a `Plane` from the long form of a description (merging/long_form.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from math import inf

@@ -10,8 +10,6 @@ The new server starts when the old one has exited, or at the end of the step if 
 waits for this too.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.records import Timers
 
 GRACE_PERIOD = "terminationGracePeriodSeconds"

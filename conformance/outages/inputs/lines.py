@@ -4,8 +4,6 @@ These files have many formats, and a token can stand on the same line as a timer
 harmless: keys, small numbers, addresses without credentials, the keywords of tools, and what `--describe` prints anyway.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping

@@ -3,8 +3,6 @@
 A static pod whose own probe is not known is assumed to have that of its machine's API server, as kubeadm and RKE2 write them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

@@ -4,8 +4,6 @@ The bounds and the simulation ask for traits, and never compare a manner with a 
 traits matter. A test fails for a row that either of them cannot tell from another one.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Literal, NamedTuple, Self
 

@@ -1,7 +1,5 @@
 """What the steps of a schedule make of the members of etcd and the backends of balancers, if each step succeeds."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 from typing import NamedTuple

@@ -5,8 +5,6 @@ the labels that the pods select. If a file gives such a label to some nodes, tha
 `UNKNOWN` too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.manifests.model.world.topology import iter_strings

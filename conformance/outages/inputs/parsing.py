@@ -1,7 +1,5 @@
 """Turns a file into a `Text`, and that into documents whose errors name the lines of the file."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.readers.texts import Text
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.ndjson import read_text

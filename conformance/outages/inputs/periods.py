@@ -1,7 +1,5 @@
 """Periods in which something may be unavailable, and the few operations from which all bounds are built."""
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections.abc import Iterable, Sequence
 from itertools import groupby

@@ -1,7 +1,5 @@
 """A user's control plane as a whole: its records (records.py), and the look-ups among them. Times are in seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property

@@ -4,8 +4,6 @@ A step follows the previous one after 10 s by default. A promotion, and the step
 `member-join`. A start follows after `restart`, or after 2 s if the member has just been added.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cache

@@ -1,7 +1,5 @@
 """Turns the files of `kubeproof failover` into a `ClusterSpec`: a plane, its workloads, the failures to try, and the limits."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Every input becomes these records, and the bounds and the simulation read nothin
 alike, wherever their values are written.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The changes to the order of a procedure that are tried as fixes, each with the sentence that tells users how to make it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, combinations, pairwise
 from math import inf

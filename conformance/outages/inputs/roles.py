@@ -1,7 +1,5 @@
 """Tells what one file of a folder is to the control plane, and to which cluster it belongs, by reading it without any other."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

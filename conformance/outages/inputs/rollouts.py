@@ -4,8 +4,6 @@ A rollout that does not deadlock is assumed to stop the old pods in batches, whi
 apart, even if the API is down at that time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from math import ceil, floor

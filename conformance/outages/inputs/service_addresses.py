@@ -4,8 +4,6 @@ kube-vip elects the holder of a Service's address apart from that of the control
 and a node that loses one of the two Leases removes it although it still holds the other. The table times only one election.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

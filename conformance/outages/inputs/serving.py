@@ -4,8 +4,6 @@ Under `errors` and `hang`, a member of etcd still votes. If their target is a ma
 of etcd if it has no API server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from math import inf

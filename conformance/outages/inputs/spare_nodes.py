@@ -4,8 +4,6 @@ Wherever all pods are, they can fill only so many nodes, and repel a pod from on
 is free. This applies to pods whose only rules are about single nodes.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection

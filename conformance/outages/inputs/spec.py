@@ -1,7 +1,5 @@
 """The input of a check: a control plane, its workloads, the failures to try, and the limits on their outages."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from math import inf

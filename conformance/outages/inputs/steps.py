@@ -1,7 +1,5 @@
 """The steps of maintenance, of which procedures consist, and which stories can take between their faults."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import NamedTuple
 

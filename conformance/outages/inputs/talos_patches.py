@@ -8,8 +8,6 @@ with an endpoint, unusual taints in a `KubeNodeConfig`, an authorization webhook
 Nodes or pods, and a document of an unknown kind. Documents for disks, registries, the network and the like are ignored.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 It also rejects a description that kubeproof has printed, until the user has completed it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.conformance.outages.inputs.readers.installers import OTHER_STORE

@@ -13,8 +13,6 @@ The timers of a failover have hardly changed, so such a version is checked as th
 If one of the workloads uses a field that the version does not have yet, `pods-replaced` is `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.outages.inputs.records import KUBELET, SERVING

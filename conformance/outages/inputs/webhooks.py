@@ -13,8 +13,6 @@ What is unknown depends on the policy, and on what the webhook intercepts:
 A delay of Leases or Nodes can only make an outage longer, so a limit that is exceeded without it stays `VIOLATED`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 

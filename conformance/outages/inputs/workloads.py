@@ -7,8 +7,6 @@ anti-affinity and their spread over nodes and zones. If pods are missing for sev
 reason that lasts longest.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The simulated addresses of the API that no health check steers: those that follow a leader, and the Service `kubernetes`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from http import HTTPStatus

@@ -1,7 +1,5 @@
 """What k3s and Talos do to other processes when one ends."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.faults import Fault, Schedule
 from kubeproof.conformance.outages.inputs.manners import Manner
 from kubeproof.conformance.outages.inputs.plane import Plane

@@ -1,7 +1,5 @@
 """Simulated servers that skip the background work on which no outage depends. It would be half of a simulation's time."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The simulated life cycle of processes: how an API server exits, and which replicas lead and are ready."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from math import inf
 

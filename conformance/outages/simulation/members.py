@@ -3,8 +3,6 @@
 Nothing here counts a majority for a step: the reference's server accepts or refuses it (impl/etcd/configure.py).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial

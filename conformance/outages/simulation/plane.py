@@ -1,7 +1,5 @@
 """Builds the processes of impl/control_plane from the records of a plane, and injects faults into them, for simulation.py."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Simulates servers that can be reached and do not serve, by intercepting the requests on their way to them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from http import HTTPStatus

@@ -5,8 +5,6 @@ machine that fails. Simulated seconds are expensive, so it has only the node lif
 and stops once everything has recovered and each dead node has its taint. The rest of an eviction is a plain timer.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Takes the steps of maintenance on the processes of plane.py."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.faults import Fault, Schedule
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import ETCD

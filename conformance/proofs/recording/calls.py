@@ -1,7 +1,5 @@
 """What is known about the functions of the standard library. A recorded function may call only those that are listed here."""
 
-from __future__ import annotations
-
 import random
 import sys
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Python looks a variable up when the function runs. So all such functions would state the condition of the last round.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable
 from contextlib import suppress

@@ -4,8 +4,6 @@
 from the names that each statement at the top of a file reads and binds.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 No hook puts a frame between the user's code and what that calls, since a declaration takes its line from its caller.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Imports a user's file, and the user's other files that it imports, with the hooks of a `Watch`."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Iterator, Sequence

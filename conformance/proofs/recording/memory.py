@@ -1,7 +1,5 @@
 """Notices that a user's code has changed a variable, or anything that can be reached from one."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress

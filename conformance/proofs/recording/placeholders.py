@@ -1,7 +1,5 @@
 """Tells placeholders from Python's own values, and which questions about one have the same answer for all that it stands for."""
 
-from __future__ import annotations
-
 from collections.abc import ItemsView, KeysView, Mapping, ValuesView
 from typing import Any
 

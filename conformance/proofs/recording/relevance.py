@@ -5,8 +5,6 @@ them or names a guard with them. Any other use makes it relevant, and with it ev
 same name count as one, in all files, which errs on the side of relevance.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import defaultdict
 

@@ -4,8 +4,6 @@ Most are constants that select a variant, but the code does not say which. So a 
 to be false of those by which Kubernetes tells replicas apart, and of a file that a recorded function writes.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Mapping, Sequence

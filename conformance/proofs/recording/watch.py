@@ -1,7 +1,5 @@
 """Applies the rules of this package to the values that a user's code computes. hooks.py inserts the calls of its methods."""
 
-from __future__ import annotations
-
 import dis
 import inspect
 import os

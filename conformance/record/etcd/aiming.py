@@ -4,8 +4,6 @@ A command runs only as often as the user has said, so each round gets one moment
 latest revision, since that discards the history by which `conform store` tells what a fault has done to older writes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple

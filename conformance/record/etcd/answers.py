@@ -4,8 +4,6 @@
 they are measured: the size of the database, which decides what the quota refuses, and the time that a lease has had.
 """
 
-from __future__ import annotations
-
 import json
 import mmap
 import time

@@ -1,7 +1,5 @@
 """Deletes the keys that `record etcd --endpoint` or `conform store` has written to a store that others use."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Collection, Mapping, Sequence
 

@@ -8,8 +8,6 @@ There are two levels: `call` and `send_message` take message objects, while `ask
 docs/client-histories.md.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager

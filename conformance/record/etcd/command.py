@@ -5,8 +5,6 @@ sequential client (`--format etcd-answers`), or the reproduction of a known bug 
 or the output file all become CannotBeRecorded, which the command line prints as one line.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Callable, Mapping, Sequence

@@ -5,8 +5,6 @@ later. That code never runs for a client that keeps up. Unrecorded watches on th
 a few writes, so the trace stays small.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Iterator

@@ -9,8 +9,6 @@ For the same reason, all members are brought to a moment (aiming.py), and the co
 a member fails immediately, and so not if it first sleeps or logs in to another machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, nullcontext, suppress
 from functools import partial

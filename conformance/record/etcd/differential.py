@@ -12,8 +12,6 @@ that by waiting:
 Otherwise events may be one request late, and a watch that is catching up may receive a write together with earlier events.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ A watcher that follows a store is nearly always in step with it, and gets each e
 are served from the database by separate code, which has to compare their start with the compacted and the current revision.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

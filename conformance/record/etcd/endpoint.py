@@ -4,8 +4,6 @@ This handles `--endpoint`, `--cacert`, `--cert`, `--key` and `--user`. The URL a
 gRPC would report any mistake in them only as a failure to connect.
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress

@@ -1,7 +1,5 @@
 """What `conform store` and `record etcd` say about members and faults. Presenters use it, so it must not import gRPC."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.results.details.store import StoreMoment

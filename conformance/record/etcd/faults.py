@@ -4,8 +4,6 @@ A round has each chosen fault at a random time, and at each moment of moments.py
 round however few requests it has, so no kind of moment is left to chance.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext

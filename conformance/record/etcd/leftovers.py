@@ -1,7 +1,5 @@
 """Tells the user how to delete the keys that a run has left in a store. Presenters use it, so it must not import gRPC."""
 
-from __future__ import annotations
-
 import shlex
 
 

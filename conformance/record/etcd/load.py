@@ -7,8 +7,6 @@ has waited while the member was paused: the two that are most likely to be stale
 The threads only record. The main thread injects the faults, and gets the signals.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager

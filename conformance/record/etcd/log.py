@@ -3,8 +3,6 @@
 The order of the lines is the real-time order on which the checker of histories relies.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter, deque
 from contextlib import AbstractContextManager

@@ -5,8 +5,6 @@ schema names, and omit the transactions that change a key twice, which can crash
 short, so no response depends on the speed of the machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

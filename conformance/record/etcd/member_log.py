@@ -4,8 +4,6 @@ The log goes through a pipe, and not to a file. So it still works when the membe
 stopped at its next line (`Member.fail_writes`).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

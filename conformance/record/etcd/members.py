@@ -4,8 +4,6 @@ A member is down from a request without a definite outcome until it responds aga
 outcome, which tests nothing and makes a trace hard to check.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Sequence

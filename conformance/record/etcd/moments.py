@@ -5,8 +5,6 @@ own robustness tests reach the other states with failpoints, which need a specia
 binary, and some of them only etcd's API, so that `conform store` and `--custom-fault` can aim a user's own faults, too.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -4,8 +4,6 @@ They go only to a cluster that we have started, in the calm before its first fau
 Their leases have no keys: a member that has lost one keeps the revisions of its peers, and so hides no later violation.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ transfers leadership (faults.py). All of it goes into one trace, which `kubeproo
 docs/client-histories.md describes its events.
 """
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Mapping, Sequence

@@ -8,8 +8,6 @@ a restart on the same data. `kubeproof check` compares a case with impl/store. S
 watches or three members are recorded as a Run.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

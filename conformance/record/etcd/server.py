@@ -7,8 +7,6 @@ The processes do not inherit the caller's ETCD_* variables. Each of these is a s
 other options, so the server could end up running on the caller's own data.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import shutil

@@ -4,8 +4,6 @@ The clients and watchers of load.py work under a fresh random key prefix, and it
 faults are the user's own commands. Without consent, nothing is compacted or defragmented.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from secrets import token_hex

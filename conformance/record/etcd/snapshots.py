@@ -4,8 +4,6 @@ A member that only replays the leader's log has skipped the riskiest way to reco
 does not tell, but by default etcd also serves Prometheus metrics on its client port. Of other stores, it stays unknown.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import closing

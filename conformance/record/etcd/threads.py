@@ -5,8 +5,6 @@ Python, as that of `threading.Condition` is. The lock then stays held. `Future.d
 lock to end, so a pool that is polled may never shut down. Polling these threads takes no lock.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from threading import Thread

@@ -9,8 +9,6 @@ shorter lease is revoked by the next request. And there are at most 12 keys, bec
 (Go's sort.Sort uses insertion sort).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from random import Random

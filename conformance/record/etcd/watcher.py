@@ -5,8 +5,6 @@ the next, and so tests whether a watch can be resumed elsewhere. A `WatcherAhead
 a `Visitor` opens one short watch after the other.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Sequence
 from itertools import cycle

@@ -5,8 +5,6 @@ kube-apiserver sends: get, list, and compare-and-swap on a key's revision. Any s
 they stay below a prefix, so they disturb no other user.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from enum import IntEnum

@@ -9,8 +9,6 @@ The server may be the user's own cluster, it may be busy or restarting, and its 
   has seen that the namespace is empty. The objects of others would stay hidden in the store forever.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Literal, NamedTuple

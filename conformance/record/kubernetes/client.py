@@ -5,8 +5,6 @@ does not retry, except once with fresh credentials after a 401. It takes TLS, pr
 reports any network failure as a one-line InvalidInput. `Watch` collects watch events in a background thread.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

@@ -1,7 +1,5 @@
 """Lists all that some namespaces contain, as the namespace controller would before it lets one go."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 

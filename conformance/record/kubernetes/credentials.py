@@ -5,8 +5,6 @@ This lets `kubeproof record` log in with the kubeconfig that kubectl uses, also 
 (plugin/pkg/client/auth/exec/exec.go).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -4,8 +4,6 @@
 to the file that contains them. kubeconfig.py turns the cluster and user of a context into connection settings.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from base64 import b64decode

@@ -9,8 +9,6 @@ returned it: it is of another namespace, outside the selectors, there twice, or 
 The labels, annotations and finalizers that only other managers own in a namespace are removed, and the mark names the namespace.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -6,8 +6,6 @@ requests, so the reference gets the same. That also keeps the scheduler, the kub
 changing the responses.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -9,8 +9,6 @@ and it sends the newline of a `tokenFile` as part of the token. It also writes p
 leaves behind, and takes four times as long to import.
 """
 
-from __future__ import annotations
-
 import binascii
 import os
 import re

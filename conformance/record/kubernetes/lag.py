@@ -4,8 +4,6 @@ A cache explains only the responses of the requests that read it, and in those o
 it has changed the outcome of a write, later responses about that resource may differ in any way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Words what a cleanup has left on a server, each object with the command of kubectl that removes it."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ All names of a recording start with one prefix, by which a user finds what a kil
 would change the responses, and a script may remove it.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import count
 from random import SystemRandom

@@ -8,8 +8,6 @@ Resource versions are numbered by rank: `v5` is the fifth lowest version of any 
 the version of a whole state of the store: `v5+` is a state that includes version 5, but not yet 6.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ The recording keeps such a request as `skipped`, so the reference does not get i
 theme can no longer conform.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

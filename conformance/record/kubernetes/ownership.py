@@ -4,8 +4,6 @@ An object belongs to a run if the run has created it, or if the controllers of K
 here reads `managedFields`, which a server may lack and any client may erase.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, items

@@ -4,8 +4,6 @@ Kubernetes leaves some responses to the flags of kube-apiserver and to the user'
 a server lacks what a question needs, the reference keeps its default.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import closing

@@ -1,7 +1,5 @@
 """Measures how long a cleanup has made no progress. By that time, cleanup.py decides when it uses force and when it gives up."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@
 variables, does not support CIDR ranges, and sends loopback traffic to the proxy.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network

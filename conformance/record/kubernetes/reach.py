@@ -3,8 +3,6 @@
 An object is the script's if its namespace, its name or its API group contains the script's namespace, which is random.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

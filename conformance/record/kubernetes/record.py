@@ -9,8 +9,6 @@ only it can ask the server again:
 - In a recording of several scripts, each difference gets a further script with only the requests that it needs (shortening.py).
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import time

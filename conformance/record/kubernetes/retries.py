@@ -4,8 +4,6 @@ As in client-go (rest/with_retry.go), a response with Retry-After is repeated up
 connection only for reads, and leaves the rest to its callers' queues. kubeproof has none, so it repeats writes as well.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection
 from http import HTTPStatus

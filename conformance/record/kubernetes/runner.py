@@ -5,8 +5,6 @@ not mention it are sent as dry runs, and everything that was created is noted fo
 values that differ between runs become placeholders (numbering.py).
 """
 
-from __future__ import annotations
-
 import json
 import re
 import time

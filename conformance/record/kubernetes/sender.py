@@ -1,7 +1,5 @@
 """Sends requests whose responses are not recorded, such as those of the cleanup. A failure is a response like any other."""
 
-from __future__ import annotations
-
 import json
 from queue import Empty, LifoQueue
 

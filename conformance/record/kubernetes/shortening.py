@@ -1,7 +1,5 @@
 """Finds the requests of a script that a difference needs, by sending parts of the script to the server again."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable
 

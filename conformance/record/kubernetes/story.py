@@ -27,8 +27,6 @@ writes into the header how the server is configured (profile.py).
 A file may have several scripts. Each starts with request 0, which has `"script": {"name": ..., "theme": ..., "namespace": ...}`.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any, Literal, NamedTuple
 

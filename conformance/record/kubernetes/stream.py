@@ -5,8 +5,6 @@ reconnects with backoff, and lists again after 410 Gone. It writes LIST, WATCH, 
 knows both the objects and where the trace has gaps. By default, objects are reduced to the fields that the checks need.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress

@@ -5,8 +5,6 @@ files. They are passed through anonymous files, so that no private key is ever l
 accept the certificates that kubectl accepts.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 import tempfile

@@ -7,8 +7,6 @@ This module checks that the contexts belong to one cluster, runs a thread for ea
 missing permissions and incomplete streams.
 """
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Iterator, Mapping, Sequence

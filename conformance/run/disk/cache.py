@@ -4,8 +4,6 @@ The cache is optional. Containers in CI often have no home directory, and then g
 callers need only one way to cope.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -6,8 +6,6 @@ folder is therefore named by a digest of all sources that the machine code depen
 Nothing here imports numba before a function is decorated: that takes longer than most commands run.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -5,8 +5,6 @@ temporary file, which is renamed over the target when it is complete. On Linux t
 that even SIGKILL leaves nothing behind. The rest of this module is fallbacks for file systems and mounts that cannot do this.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

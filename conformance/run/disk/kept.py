@@ -5,8 +5,6 @@ It is typed JSON with a checksum, so reading one runs no code, and a damaged one
 loses the entries that were used longest ago. `KUBEPROOF_NO_CACHE=1` turns all of this off.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import zlib

@@ -3,8 +3,6 @@
 The patterns stay uncompiled, since most runs have no earlier file to look at.
 """
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

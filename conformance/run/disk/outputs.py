@@ -7,8 +7,6 @@ place, and a file by its start. Only a search skips them: a path that the user n
 An input can have such a name or start, too. So nothing is skipped that git tracks, and that may thus be deployed.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -4,8 +4,6 @@ With `--sarif *.yaml`, the shell gives the first manifest to the option, so that
 only within files, as the values of a chart are. So comparing paths is not enough, and the content must be of the output's kind.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from codecs import BOM_UTF8

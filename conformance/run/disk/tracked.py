@@ -1,7 +1,5 @@
 """Asks git which files it tracks. It lists each repository once, until its index changes."""
 
-from __future__ import annotations
-
 import os
 from functools import lru_cache
 from pathlib import Path

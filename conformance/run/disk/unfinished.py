@@ -5,8 +5,6 @@ was killed is ignored. The journal is named by a digest of kubeproof's source an
 it. It is deleted when the command finishes, so this is no cache: the next run checks everything again.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress

@@ -4,8 +4,6 @@ A signal handler could not do that: SIGKILL has none, and Python runs none while
 tied to a pipe, which the kernel closes when this process exits.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

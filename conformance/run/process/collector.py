@@ -4,8 +4,6 @@ Most searches and simulations allocate millions of small, long-lived objects wit
 would traverse them again and again, and free almost nothing. Reference counting still frees everything else.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Features such as the HTML report need libraries that a plain installation lacks.
 to install, instead of failing with an ImportError.
 """
 
-from __future__ import annotations
-
 import shlex
 import sys
 from importlib.util import find_spec

@@ -4,8 +4,6 @@ Each command starts a fault and ends it, so it must not be stopped halfway: that
 dead. What it has started in the background, such as a restarted server, keeps running.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 import tempfile

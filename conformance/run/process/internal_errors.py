@@ -4,8 +4,6 @@ An unexpected exception becomes one line with the version and the innermost file
 code 4. With KUBEPROOF_DEBUG=1 the traceback is printed, too. Mistakes in the user's input are InvalidInput, and never come here.
 """
 
-from __future__ import annotations
-
 import os
 import pickle
 import sys

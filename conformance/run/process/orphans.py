@@ -4,8 +4,6 @@ The watchdog (children.py) runs this script once kubeproof has exited. Its input
 watched, and the negative id for each that was released. It imports nothing of kubeproof, so that it starts quickly.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

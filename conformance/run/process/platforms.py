@@ -3,8 +3,6 @@
 The entry points call this before they import anything that needs POSIX. So this module itself must be importable everywhere.
 """
 
-from __future__ import annotations
-
 import sys
 from importlib.util import find_spec
 

@@ -5,8 +5,6 @@ The archive is copied to one temporary file without a name, since a pipe or a co
 below with all archives within it. ndjson.py reads the members, and folders.py lists them.
 """
 
-from __future__ import annotations
-
 import lzma
 import os
 import stat

@@ -4,8 +4,6 @@ A *bare event* is a line that begins with an object, and has the format's usual 
 no object, or only a flat record of a logger. A line that is not recognised here is decoded, so a miss costs only time.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

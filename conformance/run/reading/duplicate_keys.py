@@ -1,7 +1,5 @@
 """Finds a key that a JSON object has twice. Decoders keep only its last value, so the first would silently go unchecked."""
 
-from __future__ import annotations
-
 import json
 import re
 

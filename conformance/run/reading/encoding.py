@@ -5,8 +5,6 @@ Windows PowerShell writes UTF-16 with that mark for `program > file`. Lines in a
 logs would otherwise skip both as unknown text, and pass.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterator

@@ -7,8 +7,6 @@ Each line becomes one of three things, and keeps its number:
 - An object that is damaged, or that is no record of a logger, is left to the format's reader, which can say what is wrong.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from functools import lru_cache

@@ -4,8 +4,6 @@ The formats whose input is a folder use these functions instead of those of `Pat
 known as one once `read_chunks` has raised SeveralFiles for it.
 """
 
-from __future__ import annotations
-
 import os
 from fnmatch import fnmatchcase
 from pathlib import Path

@@ -8,8 +8,6 @@ catalogue.py. So check/ needs to know no system. There are three kinds of record
 - FolderFormat is the same for a folder or an archive (folders.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol, cast, runtime_checkable

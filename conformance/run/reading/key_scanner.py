@@ -5,8 +5,6 @@ which skips all values and rejects new keys. Only text that fails there is exami
 Even that would add a quarter to the check of a trace with short lines, so those that differ only in digits are decoded once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property, lru_cache, reduce
 from operator import or_

@@ -8,8 +8,6 @@ An incomplete object is left as it is, so that its reader rejects it: without th
 another run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Hashable, Iterator
 from functools import partial

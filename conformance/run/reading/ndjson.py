@@ -7,8 +7,6 @@ The second half decodes a whole block in one call, for speed. Only a block that 
 the line, the field and what was expected.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import select

@@ -5,8 +5,6 @@ not by a file name. Truncated data is an error, so that part of a trace is not c
 input through this module.
 """
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import lzma

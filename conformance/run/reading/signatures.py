@@ -4,8 +4,6 @@ A skipped line matters only if it was meant as an event. A program that prints o
 dict of Python, a struct of Go or in logfmt. Ordinary text, such as `waiting for {Term:1}`, does not have these keys together.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from functools import cached_property

@@ -5,8 +5,6 @@ Loggers add keys of their own, so most readers cannot reject an unknown key. But
 the key resembles the field or has a value of its type.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Container, Iterator, Mapping

@@ -4,8 +4,6 @@
 error names only the first field that differs, as in "line 7: state.term: expected 2, got 3".
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -4,8 +4,6 @@ No cluster behaves like the mix, so real releases stand in for it. Its Runs name
 configuration, a plan or a description that names it is read as if it named no release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

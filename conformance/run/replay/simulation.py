@@ -5,8 +5,6 @@ written while all is well. After a violation, the same plan is run again to writ
 from which `kubeproof replay` reads it.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """Repeats a Run of the former mix (former_mix.py) in the real releases that stand in for it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import tee
 

@@ -6,8 +6,6 @@ it needs work on everything that the user has named.
 tests/test_verdict_rule.py forbids all other code to produce a verdict, except `invalid`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The code that reads an option, a key or a file registers its demand in the Accou
 same demand to `Account.used`. `decide` gives `holds` only if no demand is left, so work that forgets one cannot pass.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 

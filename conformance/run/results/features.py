@@ -4,8 +4,6 @@ What an implementation does not serve is neither right nor wrong. Engines skip t
 that it leaves unchecked outside their claim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import IntEnum, StrEnum
 

@@ -5,8 +5,6 @@ would hide every new bug of that property. So an excuse must fit: it has the fin
 its cause has occurred to the very objects that are wrong. Users' own code has no known flaws, and only they can `accept` one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Iterable, Sequence
 from typing import Any, Generic, NamedTuple, TypeVar
 

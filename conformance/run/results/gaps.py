@@ -4,8 +4,6 @@ A gap makes the properties that it could change `unknown` (decision.py). What li
 log of this level cannot show, is no gap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from enum import StrEnum
 from typing import NamedTuple

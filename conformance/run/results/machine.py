@@ -6,8 +6,6 @@ fault of the machine, too. So a fault is recorded where it occurs, and the compa
 It also reads the cap that a container puts on memory. The kernel enforces that by killing a process, or all of them.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Defines the Place: a line of the input, as findings and gaps cite it."""
 
-from __future__ import annotations
-
 from msgspec import UNSET, Struct, UnsetType
 
 

@@ -5,8 +5,6 @@ the exit code are each implemented once. What is special to a kind of result is 
 depth reports bad input, which becomes the verdict `invalid`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

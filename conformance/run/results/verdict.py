@@ -1,7 +1,5 @@
 """Defines the four verdicts, and the exit code that follows from them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import StrEnum
 

@@ -18,8 +18,6 @@ Besides the property, a key has these details:
 - For `conform elector`, `conform store`, `explore --node`: the cause, if the property has several.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -4,8 +4,6 @@ msgspec could do that alone, but its errors speak of JSON types and paths, and d
 compared with its declared type here. A key that takes a list also takes one value: `check = "a.log"` means `check = ["a.log"]`.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 import sys

@@ -4,8 +4,6 @@ So users can copy the values of their flags. The result is an exact fraction, si
 deadlines.
 """
 
-from __future__ import annotations
-
 import re
 from fractions import Fraction
 

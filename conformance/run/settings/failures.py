@@ -5,8 +5,6 @@ change. Users write and read only the names of this table: `find_id` translates 
 read. Stored descriptions have the ids, too, so every command accepts them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from enum import Enum
 from functools import cache

@@ -3,8 +3,6 @@
 A text that is copied from a web page or a chat often has no-break spaces. Parsers then complain about something that looks right.
 """
 
-from __future__ import annotations
-
 import re
 
 NO_BREAK_SPACE = "a no-break space (U+00A0), which only looks like a space"

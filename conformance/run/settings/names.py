@@ -4,8 +4,6 @@ All commands share it, so that each says what is allowed and suggests close matc
 did you mean crash?"
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from difflib import SequenceMatcher, get_close_matches
 

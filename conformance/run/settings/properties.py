@@ -4,8 +4,6 @@ The details of a result have `properties`, the verdict of each property that the
 lacking for each of the others. A required property is one more demand.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec import UNSET

@@ -4,8 +4,6 @@ Users run releases that the reference does not model. So a choice has both the v
 fields that exist, and the nearest modelled release, for all behaviour. Options and files keep a release as it was written.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Accounts for the demands that are read above the engines, such as an invariant that is meant for several applications."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 

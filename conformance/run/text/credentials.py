@@ -5,8 +5,6 @@ or its last line of output, passes through `conceal_output` where it is read. Th
 off the end by which a password is recognized. systems/kubernetes/objects/credentials.py adds what only Kubernetes prints.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The grammar that messages share: plurals, counts, enumerations, numbered lists and shortened quotations."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 LONGEST_TEXT = 500

@@ -1,7 +1,5 @@
 """Chooses the part of a long value that a message shows beside another value."""
 
-from __future__ import annotations
-
 from itertools import zip_longest
 
 

@@ -4,8 +4,6 @@ Engines call `show_progress` wherever they can count something, which has no eff
 A thread draws it, so it also appears during imports, compilations and other work that counts nothing.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

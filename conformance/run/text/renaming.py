@@ -1,7 +1,5 @@
 """Replaces the names that a model has invented with the user's own, in what people are about to read."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The words for a counterexample: its steps, and remarks between them. A result has them with and without numbers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import count
 from typing import NamedTuple

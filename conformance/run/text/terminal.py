@@ -4,8 +4,6 @@ Names, paths, log lines and the errors of commands reach the output in many ways
 The escapes are those of JSON, so that a line of `--json` keeps its value.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -5,8 +5,6 @@ passes those to messages.py and values.py. `ConcealedHistory` is for the trace o
 becomes a single placeholder. Both mark the header, so that `kubeproof check` knows of the redaction.
 """
 
-from __future__ import annotations
-
 from hashlib import sha256
 
 import msgspec

@@ -5,8 +5,6 @@ selector, the command of `exec`, or a webhook's base64 patch. This module unpack
 a replay behaves alike. Error messages and table cells that may quote such a value are omitted.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable

@@ -7,8 +7,6 @@ schema. Free text (*prose*), such as an Event's message, is replaced if it share
 A placeholder keeps the type and the validity of its value, so that the redacted trace can be replayed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, b64encode

@@ -4,8 +4,6 @@ Binding and starting are separate steps, because a member must know its URL, whi
 (service.py) can be built.
 """
 
-from __future__ import annotations
-
 import grpc
 
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -5,8 +5,6 @@ completion after each request or tick, and hands the responses and watch events 
 disk, and so no latency. members.py is the backend with several members and faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager

@@ -5,8 +5,6 @@ partitioned, so that a real client such as kube-apiserver experiences elections 
 adapt the simulation's callbacks to the asyncio interfaces of service.py.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -5,8 +5,6 @@ into the reference's types, without generated stubs. Each request goes to a `Mem
 with its response.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@
 authentication, so `require_protected` refuses an address beyond loopback unless clients need a certificate.
 """
 
-from __future__ import annotations
-
 import ssl
 from ipaddress import ip_address
 from typing import NamedTuple

@@ -8,8 +8,6 @@ both, so the complete state is known. The contents of compacted revisions are mi
 independent history of writes (systems/store/model/history.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any

@@ -16,8 +16,6 @@ The model uses the default durations, and its time advances in steps of 2.5 s. `
 `controller_failover` can last for any time, and start at the first moment at which they can have an effect.
 """
 
-from __future__ import annotations
-
 import re
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Puts the steps and states of a coordinated election into words."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import cast
 

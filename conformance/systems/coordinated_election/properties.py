@@ -1,7 +1,5 @@
 """The guarantees and hazards of coordinated leader election."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 

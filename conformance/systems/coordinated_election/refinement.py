@@ -1,7 +1,5 @@
 """The refinement mapping from the system `coordinated-election` to models/coordinated_election.py. Times stay in ticks."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from functools import cache

@@ -1,7 +1,5 @@
 """The state of a coordinated election. Times are in ticks, and the present is always 0 on the clock of the API server."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 A request is served immediately or lost, so a whole attempt or reconcile is one step. Time passes only when nothing is due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple, cast

@@ -5,8 +5,6 @@ candidates, waits for those that do not respond, and names the best one as the h
 attempt (pkg/controlplane/controller/leaderelection, and tryCoordinatedRenew of client-go).
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import floor
 

@@ -25,8 +25,6 @@ A request that is lost blocks the leader until it times out. So an outage that l
 shorter than `compute_survivable_outage` says.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from fractions import Fraction

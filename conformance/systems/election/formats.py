@@ -1,7 +1,5 @@
 """Registers the Runs of `kubeproof conform elector` with `kubeproof check`. The checker is imported only for such a file."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.limits import Limits

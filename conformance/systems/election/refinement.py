@@ -12,8 +12,6 @@ candidates remember. To the specification that must not look like a change. With
 name that it had before the step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum

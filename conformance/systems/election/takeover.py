@@ -5,8 +5,6 @@ and the standby makes its attempt as early as it can, or after any later step of
 the elector, but takes too long to run with each search of a failover. The formulas of `failover_time` are its oracle.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from math import floor

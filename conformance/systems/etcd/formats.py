@@ -5,8 +5,6 @@ misses are recognized only to explain what is needed instead. The checkers are i
 does not load them all.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

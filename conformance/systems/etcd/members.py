@@ -5,8 +5,6 @@ revision and compaction have the same hash. etcdctl queries one member after the
 point can be compared (etcd#19701). The result names the others.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

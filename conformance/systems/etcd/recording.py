@@ -5,8 +5,6 @@ request, which `kubeproof check` can check like one of a real cluster (histories
 been applied, for example after a timeout, returns `unknown`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial

@@ -1,7 +1,5 @@
 """Recognizes the objects of Kubernetes among the values of etcd. They may be Secrets, so no result or trace repeats them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ Each client writes a value and then reads it back. With one server, every read r
 use in turn, a client can miss its own write, and the explorer finds that counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from typing import NamedTuple

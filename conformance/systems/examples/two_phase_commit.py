@@ -5,8 +5,6 @@ aborts. Messages are a growing set, as in their TLA+ specification: what was onc
 and again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import NamedTuple
 

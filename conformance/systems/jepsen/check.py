@@ -4,8 +4,6 @@ It chooses the sequential model (register, lock, transactions and so on) unless 
 operations (entries.py), and runs the checker of conformance/histories.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path

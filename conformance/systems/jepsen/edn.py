@@ -4,8 +4,6 @@ An entry looks like `{:process 0, :type :invoke, :f :write, :value 3}`. All pars
 of a model's state. Each top-level value comes with its position, for the line numbers in messages.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple

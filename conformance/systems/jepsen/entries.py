@@ -7,8 +7,6 @@ Workloads differ in what `:value` holds: a plain value, or a pair `[key value]` 
 which, so that is inferred from the invocations.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple

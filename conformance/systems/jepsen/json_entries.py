@@ -4,8 +4,6 @@ An entry looks like `{"process": 0, "type": "invoke", "f": "write", "value": 3}`
 history has in EDN, so that entries.py handles both formats alike.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

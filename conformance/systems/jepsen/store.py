@@ -3,8 +3,6 @@
 `kubeproof check` can therefore be given one test, all runs of a test, or the whole store.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubeproof.conformance.run.reading.folders import find_paths

@@ -4,8 +4,6 @@ Most histories omit `key`, and loggers add texts and numbers of their own. So a 
 behaves like one: a completion repeats it, and it differs between the operations of one process.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.run.reading.unread import Shape, get_unread_keys

@@ -4,8 +4,6 @@ Once parsed into Python, `true`, `1` and `1.0` are equal, as are `:a` and `"a"`,
 that returns `1` after a write of `true` would then pass as linearizable. So entries.py wraps such values before the check.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any

@@ -4,8 +4,6 @@ A value there is `[key [version value]]`, or `[version value]` if there is only 
 the entry, so that entries.py can pair them like those of any keyed history, for the model in histories/versioned_register.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ A Run may hold such values, as that of `kubeproof serve --keep-values` does. In 
 store, only the texts of errors are changed: a field called `command` or `token` is what the reader wants to see there.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from contextlib import suppress

@@ -5,8 +5,6 @@
 - A pod on a dead node stays Terminating, so a StatefulSet does not replace it (kubernetes#74689).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ steps down within two election timeouts.
 Running members cannot be copied. So the execution for each fault is computed once, and a state is a position in it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from functools import cached_property

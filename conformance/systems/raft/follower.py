@@ -6,8 +6,6 @@ Here the follower starts with any plausible log, and receives slices and snapsho
 must commit and acknowledge only entries that match the leader's, and keep them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations_with_replacement, product
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@
 A checker is imported only when a file needs it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import partial

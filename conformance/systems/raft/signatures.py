@@ -1,7 +1,5 @@
 """Tells the lines of Raft's traces from the other lines of a log, for `formats` and for the readers that it opens."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -5,8 +5,6 @@ covers. Meanwhile the follower's writes complete, and their responses arrive, at
 rule of the Raft paper yields, so a response that is taken for a later write shows as a difference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ Such a file has a sequence of requests to one real etcd server, with its respons
 compared (recorded_responses/). The checker is imported only when such a file is found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

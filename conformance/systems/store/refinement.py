@@ -9,8 +9,6 @@ disk come from its backend, its revisions from its server, and the changes from 
 keep.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

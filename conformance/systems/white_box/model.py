@@ -5,8 +5,6 @@ violates a rule has a transition for each of its steps, which the counterexample
 also a witness that requires it to have been checked at least once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ first violation ends the execution, and the logged steps are its counterexample.
 and which situations occurred, so that model.py can reject a vacuous pass.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.system import Narrated

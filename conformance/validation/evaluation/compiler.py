@@ -4,8 +4,6 @@ A quantifier becomes a generator expression, whose loops planner.py chooses. The
 the specification or the trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from fractions import Fraction
 from functools import lru_cache, partial

@@ -1,7 +1,5 @@
 """Encodes the first state of a trace for Z3, which tells what axioms and initial conditions allow for its open values."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any

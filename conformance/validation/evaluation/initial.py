@@ -4,8 +4,6 @@ Most initial conditions are definitions, such as "no shard has voted", and becom
 trace does not give are enumerated if a relation or an axiom depends on them. All other values stay open until a step reads them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ A condition such as "each member has voted" stays true when a member leaves the 
 members that satisfy it alone, and if any majority does, the set of all these does, too.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace

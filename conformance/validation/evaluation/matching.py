@@ -1,7 +1,5 @@
 """Takes the steps that fit an event: they have its action and its arguments, and lead to the values that it logs."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Rewrites formulas for the compiler: negations only on atoms, no constant parts, and conditions for what a step changes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ fewer tuples does. Bounds on an ordered variable become a binary search. Only th
 A majority is chosen last, among the members that its conditions admit.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

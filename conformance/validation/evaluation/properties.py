@@ -1,7 +1,5 @@
 """Evaluates the properties of a specification along a run, only for the values that a step has changed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from typing import Any

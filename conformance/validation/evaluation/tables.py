@@ -5,8 +5,6 @@ the values that differ from its initial definition. A value that nothing determi
 search branches only on those open values that matter.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence

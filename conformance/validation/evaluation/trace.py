@@ -1,7 +1,5 @@
 """Resolves the names in logs against a specification, and collects the elements and the initial values that they give."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

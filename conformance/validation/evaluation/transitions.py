@@ -1,7 +1,5 @@
 """Compiles the actions of a specification: which arguments enable one, and what it then writes."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cached_property
 from typing import Any

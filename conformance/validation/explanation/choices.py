@@ -1,7 +1,5 @@
 """Names what the check has chosen for a trace that holds. With other values, the same trace may be wrong."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any

@@ -4,8 +4,6 @@ Only the elements that a trace names exist, and a program does not log those tha
 again with a few more. The verdict stays, since only the user knows whether they exist.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Says in words why a step is impossible: the first false guard, or the property, with the values that make it false."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from fractions import Fraction
 from itertools import islice

@@ -1,7 +1,5 @@
 """Turns the furthest runs of a search into a finding: the event that none of them can explain, the guards, and the values."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 The reader of the real format supplies the words: what each event `says`, and a `Wording` in its header.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.validation.evaluation.tables import OPEN

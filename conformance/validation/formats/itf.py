@@ -22,8 +22,6 @@ into the tags of its variants. This is what each value of ITF becomes:
 - `#bigint`: An integer.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Reads and writes logs as JSON Lines: a header or an event on each line (docs/checking-against-specifications.md)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from fractions import Fraction

@@ -3,8 +3,6 @@
 Budgets count work instead of time, so a trace gets the same result on every machine.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ A node is a state together with the number of events of each log that lead to it
 executed: states get a fingerprint only where the search turns back, or where hidden steps may happen.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reads from the formulas which cells a step may read and write, as far as its known arguments tell."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import product

@@ -4,8 +4,6 @@ Every run that explains the trace also explains its projection. So if the projec
 through all the choices that concern only forgotten symbols. If it is accepted, nothing follows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

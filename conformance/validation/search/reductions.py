@@ -4,8 +4,6 @@ The second is a partial-order reduction (Godefroid, "Partial-order methods for t
 An event that can overtake all others is taken first, and a state is given up as soon as one log can never continue.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cached_property
 from operator import lt

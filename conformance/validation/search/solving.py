@@ -4,8 +4,6 @@ The run has a slot for each event, and before it some for hidden steps. With sev
 which slot. Each slot has a switch, so that the longest explained beginning is found without a new encoding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

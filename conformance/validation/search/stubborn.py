@@ -5,8 +5,6 @@ For an enabled one, it gains those that it cannot overtake. Any run can then be 
 search works back from what the event needs, instead of trying all that may happen.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import product

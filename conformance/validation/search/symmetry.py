@@ -1,7 +1,5 @@
 """Omits steps that differ from an earlier one only by elements that neither the state nor the remaining events tell apart."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property

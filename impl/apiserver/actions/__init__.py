@@ -1,7 +1,5 @@
 """Requests that do something else than read or write their target: a file for each. A strategy names those that its kind has."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Binding: a scheduler gives a pod its node (kubernetes, pkg/registry/core/pod/storage/storage.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.actions.subresources import CREATED, admitted, body_of
 from kubeproof.impl.apiserver.bugs import Bugs

@@ -1,7 +1,5 @@
 """Eviction: deletes a pod if its disruption budget allows it (kubernetes, pkg/registry/core/pod/storage/eviction.go)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.apiserver import label_selectors, storage

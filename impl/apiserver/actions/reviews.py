@@ -1,7 +1,5 @@
 """Questions about users and what they may do: they are answered and not stored (kubernetes, pkg/registry/authorization)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from kubeproof.impl.apiserver import tokens

@@ -1,7 +1,5 @@
 """Scale: the number of pods that a workload should have, and has (kubernetes, pkg/registry/apps/deployment/storage)."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

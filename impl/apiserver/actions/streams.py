@@ -4,8 +4,6 @@ The reference runs no containers: their logs are empty, and nothing can be execu
 two responses with those of a stand-in.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.actions.subresources import admitted

@@ -1,7 +1,5 @@
 """Subresources that read an object of another kind, such as Binding, Eviction and Scale."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.bodies import object_of
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.messages import Request

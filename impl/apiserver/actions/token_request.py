@@ -1,7 +1,5 @@
 """TokenRequest: a new token for a service account (kubernetes, pkg/registry/core/serviceaccount/storage/token.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage, tokens
 from kubeproof.impl.apiserver.actions.subresources import admitted
 from kubeproof.impl.apiserver.bodies import object_of

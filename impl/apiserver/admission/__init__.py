@@ -3,8 +3,6 @@
 The order is that of kubernetes, pkg/kubeapiserver/options/plugins.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Who requests, approves and signs certificates (kubernetes, plugin/pkg/admission/certificates)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
 from kubeproof.impl.apiserver.context import Admission, Context, Write

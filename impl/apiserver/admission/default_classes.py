@@ -1,7 +1,5 @@
 """The default class of a kind, which has an annotation."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver.strategy import Object

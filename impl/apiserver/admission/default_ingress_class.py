@@ -1,7 +1,5 @@
 """Ingresses without a class get the default one (plugin DefaultIngressClass)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.default_classes import newest_default
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches

@@ -1,7 +1,5 @@
 """Claims without a class get the default one (plugin DefaultStorageClass)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.default_classes import newest_default
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.registry.persistent_volume_claim import OLD_CLASS

@@ -1,7 +1,5 @@
 """Pods stay for five minutes on a node that is not ready, unless they say something else (plugin DefaultTolerationSeconds)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.taint_nodes_by_condition import NOT_READY
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation

@@ -1,7 +1,5 @@
 """Containers, pods and claims stay within the limit ranges of their namespace (plugin LimitRanger)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.admission.rejection import forbidden

@@ -1,7 +1,5 @@
 """Objects that a plugin needs for its decision."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.names import SUBDOMAIN
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches

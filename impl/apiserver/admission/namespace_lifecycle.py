@@ -4,8 +4,6 @@ A server looks at the namespaces that it has seen. So another server than the on
 in it for a moment. The real namespace controller waits before it empties a namespace, so that it finds them, too.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.context import Admission, Context, Write

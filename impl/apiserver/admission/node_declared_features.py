@@ -1,7 +1,5 @@
 """Pods are changed only in ways that their node supports (plugin NodeDeclaredFeatureValidator)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.admission.rejection import forbidden

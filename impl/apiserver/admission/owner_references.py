@@ -1,7 +1,5 @@
 """Owner references need the rights to what the garbage collector will do (kubernetes, plugin/pkg/admission/gc)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.dynamic.review import Kinds
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.authorization.attributes import Attributes

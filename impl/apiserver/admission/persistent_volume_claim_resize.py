@@ -1,7 +1,5 @@
 """Claims only grow if their class allows it (plugin PersistentVolumeClaimResize)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.context import Admission, Context, Write

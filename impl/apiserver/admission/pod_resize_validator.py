@@ -1,7 +1,5 @@
 """Pods are resized only as far as their node allows it (plugin PodResizeValidator)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.amounts import QOS, ZERO, of_pod, parsed, plus
 from kubeproof.impl.apiserver.context import Admission, Context, Write

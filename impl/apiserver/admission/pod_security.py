@@ -1,7 +1,5 @@
 """Pods keep to the standard that the labels of their namespace name (pod-security-admission, admission/admission.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

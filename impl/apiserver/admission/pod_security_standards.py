@@ -1,7 +1,5 @@
 """The Pod Security Standards: what the levels baseline and restricted forbid in each version (pod-security-admission, policy)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 

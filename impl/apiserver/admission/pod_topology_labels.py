@@ -1,7 +1,5 @@
 """Pods have the zone and the region of their node as labels (plugin PodTopologyLabels)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
 from kubeproof.impl.release import Behaviour

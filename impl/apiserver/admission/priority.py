@@ -1,7 +1,5 @@
 """Pods have the number of their priority class (plugin Priority)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.rejection import forbidden, is_about
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.registry.priority_class import SYSTEM

@@ -1,7 +1,5 @@
 """Without --allow-privileged, no container is privileged (kubernetes, pkg/apis/core/validation, ValidateSecurityContext)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.service_account import CONTAINERS
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.errors import forbidden_field

@@ -1,7 +1,5 @@
 """Common parts of plugins: the writes that they judge, and the rejection of one."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.context import Write
 from kubeproof.impl.apiserver.errors import ApiError, Cause
 

@@ -4,8 +4,6 @@ So they are unique however many API servers a store has. A server that stops bef
 reservations behind, which the plugin's `repair` frees.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A quota is enforced from its status. What an object is going to use is added to 
 object is created, so that several API servers do not exceed the quota together. Only the quota controller counts down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The class of a pod's runtime says what the runtime itself needs, and on which nodes it is (plugin RuntimeClass)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.lookup import looked_up
 from kubeproof.impl.apiserver.admission.rejection import forbidden
 from kubeproof.impl.apiserver.amounts import parsed

@@ -1,7 +1,5 @@
 """Pods run as a service account (plugin ServiceAccount)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.admission.lookup import looked_up

@@ -3,8 +3,6 @@
 They are reserved before a service is written, and released after it has given them up.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from ipaddress import IPv4Address
 from typing import NamedTuple, NoReturn

@@ -3,8 +3,6 @@
 Kubernetes, pkg/registry/core/service/storage: storage.go and alloc.go. The cluster has addresses of one family.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import addresses

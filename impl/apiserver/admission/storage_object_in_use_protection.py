@@ -1,7 +1,5 @@
 """Deleted claims, volumes and their attributes stay while they are used (plugin StorageObjectInUseProtection)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation
 

@@ -1,7 +1,5 @@
 """New nodes get no pods until a controller has seen that they are ready (plugin TaintNodesByCondition)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation
 

@@ -1,7 +1,5 @@
 """A request as an authorizer gets it (apiserver, pkg/authorization/authorizer/interfaces.go)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.errors import ApiError, quoted

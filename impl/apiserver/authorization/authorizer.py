@@ -1,7 +1,5 @@
 """The interface of authorizers (apiserver, pkg/authorization/authorizer)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.authorization.attributes import Attributes

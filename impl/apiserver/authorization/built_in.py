@@ -5,8 +5,6 @@ without `system:controller:*`: the reference's own components act as the adminis
 real server creates them, which resource versions reveal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.registry.role import GROUP

@@ -1,7 +1,5 @@
 """Role-based access control (kubernetes, plugin/pkg/auth/authorizer/rbac and pkg/registry/rbac/validation/rule.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.impl.apiserver.authorization.attributes import Attributes

@@ -3,8 +3,6 @@
 They come from the URL alone, so that a user without permission does not learn which resources and objects exist.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.authorization.attributes import Attributes
 from kubeproof.impl.apiserver.list_options import is_true
 from kubeproof.impl.apiserver.messages import Request

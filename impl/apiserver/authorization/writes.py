@@ -1,7 +1,5 @@
 """Checks that need the written object, and so run among the admission plugins."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver.authorization.attributes import Attributes

@@ -1,7 +1,5 @@
 """The variable `authorizer`, with which policies ask what a user may do (apiserver, pkg/cel/library/authz.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Gives each node of a tree its type, and each call its overloads (cel-go, checker/checker.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import reduce
 from itertools import count

@@ -3,8 +3,6 @@
 Definitions are accepted or refused by this number, so it is Kubernetes' own, also where a better one is easy to find.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 

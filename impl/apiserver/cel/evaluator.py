@@ -1,7 +1,5 @@
 """Turns a checked tree into a function that counts its cost (cel-go, interpreter/runtimecost.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from typing import Any

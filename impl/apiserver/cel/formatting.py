@@ -1,7 +1,5 @@
 """The method `format` of texts, as in version 2 of the extension for strings (cel-go, ext/formatting.go)."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """How a function is declared: its signature, its code, and its cost (cel-go, checker/cost.go; apiserver, pkg/cel/library)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Functions of lists and sets (apiserver, pkg/cel/library/lists.go; cel-go, ext/lists.go in version 3, and ext/sets.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import cmp_to_key, partial
 from itertools import pairwise

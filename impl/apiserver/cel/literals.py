@@ -1,7 +1,5 @@
 """Mistakes in literals that Kubernetes finds before an expression runs (cel-go, cel/validator.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.cel.evaluator import fitting_overload
 from kubeproof.impl.apiserver.cel.formatting import check_clauses
 from kubeproof.impl.apiserver.cel.standard import CONVERSIONS

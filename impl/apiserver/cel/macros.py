@@ -3,8 +3,6 @@
 Costs are counted on the expanded tree, so its form is that of cel-go. No node is used twice, since the checker changes them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """URLs, IP addresses and their ranges (apiserver, pkg/cel/library: urls.go, ip.go and cidr.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Quantities, semantic versions and named formats (apiserver, pkg/cel/library: quantity.go, semverlib.go and format.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

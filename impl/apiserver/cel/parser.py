@@ -1,7 +1,5 @@
 """Parses an expression by recursive descent (cel-go, parser/gen/CEL.g4)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import pairwise

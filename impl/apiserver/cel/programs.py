@@ -1,7 +1,5 @@
 """Compiles expressions and evaluates them within Kubernetes' limits of cost (apiserver, pkg/apis/cel/config.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache, lru_cache
 from typing import Any

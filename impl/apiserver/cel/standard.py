@@ -1,7 +1,5 @@
 """Operators, conversions and optional values (cel-spec, "Standard Definitions"; cel-go, cel/library.go)."""
 
-from __future__ import annotations
-
 import math
 import operator
 import re

@@ -1,7 +1,5 @@
 """Functions of texts and regular expressions (cel-go, ext/strings.go in version 2; apiserver, pkg/cel/library/regex.go)."""
 
-from __future__ import annotations
-
 from string import ascii_lowercase, ascii_uppercase
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The tree of an expression (cel-spec, proto/cel/expr/syntax.proto)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """Durations and timestamps (cel-spec, "Timestamps and Durations"; Go's package time)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone, tzinfo

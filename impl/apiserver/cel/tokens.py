@@ -1,7 +1,5 @@
 """Splits an expression into tokens, and reads the values of literals (cel-spec, doc/langdef.md, "Syntax")."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The types of expressions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

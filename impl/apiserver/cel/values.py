@@ -1,7 +1,5 @@
 """The values of expressions: those of JSON, bytes, types, and the classes here."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The causes are those of the real server, with its quirks: clients and their tests read them.
 """
 
-from __future__ import annotations
-
 import json
 import struct
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 As in the real server, objects are converted on their way from and to the store: the rest of a request sees one version.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 

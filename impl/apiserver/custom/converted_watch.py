@@ -1,7 +1,5 @@
 """Watches of custom objects that a webhook converts."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from typing import NamedTuple

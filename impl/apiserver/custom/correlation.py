@@ -1,7 +1,5 @@
 """Pairs the parts of an object with those that it had before an update (apiserver, pkg/cel/common/equality.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import cached_property
 from typing import Any

@@ -3,8 +3,6 @@
 structured-merge-diff, typed/validate.go, with the types that kube-openapi's schemaconv makes of a schema.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

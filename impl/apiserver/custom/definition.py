@@ -1,7 +1,5 @@
 """CustomResourceDefinition: a kind that users add (apiextensions-apiserver, pkg/apis/apiextensions)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

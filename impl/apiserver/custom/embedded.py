@@ -1,7 +1,5 @@
 """Resources inside custom objects: x-kubernetes-embedded-resource (apiextensions-apiserver, pkg/apiserver/schema/objectmeta)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

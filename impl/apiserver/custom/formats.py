@@ -1,7 +1,5 @@
 """Formats of texts in schemas (apiextensions-apiserver, pkg/apiserver/validation/formats.go; kube-openapi, validation/strfmt)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from datetime import date

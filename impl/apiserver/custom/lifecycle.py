@@ -3,8 +3,6 @@
 In the real server controllers do this a moment later (apiextensions-apiserver, pkg/controller); here it is part of the request.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.apiserver import storage

@@ -1,7 +1,5 @@
 """Lists that are sets, or whose elements have keys (apiextensions-apiserver, pkg/apiserver/schema/listtype)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """The schemas of custom kinds as OpenAPI documents have them (apiextensions-apiserver, pkg/controller/openapi/builder)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.impl.apiserver.custom.structural import EMBEDDED, MIXED, OPEN, Schema

@@ -1,7 +1,5 @@
 """Rules of the schemas in CustomResourceDefinitions (apiextensions-apiserver, pkg/apis/apiextensions/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.custom import structure

@@ -1,7 +1,5 @@
 """Fields of custom objects that field selectors support (apiextensions-apiserver, ValidateCustomResourceSelectableFields)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

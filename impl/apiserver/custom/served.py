@@ -1,7 +1,5 @@
 """All kinds that a server serves: the built-in ones, and those that CustomResourceDefinitions add."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

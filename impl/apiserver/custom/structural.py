@@ -1,7 +1,5 @@
 """Structural schemas: which fields a custom object has, and their defaults (apiextensions-apiserver, pkg/apiserver/schema)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 from typing import Any

@@ -3,8 +3,6 @@
 apiextensions-apiserver, pkg/apiserver/schema: validation.go and complete.go; defaulting/validation.go.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 

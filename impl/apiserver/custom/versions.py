@@ -1,7 +1,5 @@
 """The versions of a custom kind, and objects on their way between them (apiextensions-apiserver, customresource_handler.go)."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from typing import Any
 

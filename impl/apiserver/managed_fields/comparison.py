@@ -1,7 +1,5 @@
 """The fields that a value has, and those in which two differ (structured-merge-diff, typed/tofieldset.go and compare.go)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from json.encoder import encode_basestring

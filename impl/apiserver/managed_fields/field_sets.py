@@ -6,8 +6,6 @@ has `.data` and `.data.a`: a field belongs to the set if nothing stands below it
 and may share parts.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """The entries of metadata.managedFields (apimachinery, pkg/util/managedfields/internal/managedfields.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """Merges a configuration into an object, and removes fields from it (structured-merge-diff, typed/merge.go and remove.go)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.managed_fields.comparison import by_key, element_key

@@ -4,8 +4,6 @@ Those who have updated the number lose it whenever somebody scales, and get an e
 like their other one and replaces it, or is replaced by it, with the next write. This is how the real server does it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Ownership of the fields of a type: one by one, or only together (structured-merge-diff, schema/elements.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache

@@ -1,7 +1,5 @@
 """Notes who has changed which fields, and merges configurations that are applied (structured-merge-diff, merge/update.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache, reduce

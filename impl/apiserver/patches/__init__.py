@@ -1,7 +1,5 @@
 """Patches: what a PATCH request makes of an object. Each format has a file of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from kubeproof.impl.apiserver.bodies import content_type, named, parsed, patched_object, unsupported_media_type

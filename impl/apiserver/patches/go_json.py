@@ -1,7 +1,5 @@
 """JSON values as Go writes them (encoding/json and fmt), where the text matters."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -5,8 +5,6 @@ holds, indices may be negative, and what stands before the first slash of a path
 and numbers, not their values: 1 is not 1.0, and "a&b" is not equal to a stored "a&b", which Go writes as "a\\u0026b".
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -3,8 +3,6 @@
 It removes null also from lists, unless a list takes the place of an object.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.errors import bad_request

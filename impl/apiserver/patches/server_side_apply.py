@@ -4,8 +4,6 @@ Before, kubectl has merged configurations by itself, and noted the last one in a
 that objects can be applied on the server from now on (lastappliedmanager.go).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from copy import deepcopy

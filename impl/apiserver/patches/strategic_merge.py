@@ -4,8 +4,6 @@ Directives in a patch: `$patch: replace` or `delete` in an object, `$retainKeys`
 `$deleteFromPrimitiveList/LIST`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

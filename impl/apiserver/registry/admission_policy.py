@@ -1,7 +1,5 @@
 """ValidatingAdmissionPolicy, MutatingAdmissionPolicy and their bindings (kubernetes, pkg/apis/admissionregistration)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

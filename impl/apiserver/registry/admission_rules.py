@@ -1,7 +1,5 @@
 """The rules by which webhooks and policies choose requests (kubernetes, pkg/apis/admissionregistration/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.impl.apiserver import checks, label_selectors

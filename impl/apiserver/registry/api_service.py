@@ -1,7 +1,5 @@
 """APIService: a version of a group that another server provides (kube-aggregator). Nothing is forwarded to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

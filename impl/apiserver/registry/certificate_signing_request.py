@@ -3,8 +3,6 @@
 The standard library cannot read X.509, so of requests and certificates only the PEM frame is checked.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator

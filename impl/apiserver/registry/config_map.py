@@ -1,7 +1,5 @@
 """ConfigMap: data for pods."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """ControllerRevision: a former state of a StatefulSet or DaemonSet."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.checks import at_least, immutable

@@ -1,7 +1,5 @@
 """CronJob: creates jobs at times that a schedule gives."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import schedules

@@ -1,7 +1,5 @@
 """What CSI drivers report and are told: nodes, attachments, capacity and attributes (kubernetes, pkg/apis/storage)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks, label_selectors

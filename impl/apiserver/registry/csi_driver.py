@@ -1,7 +1,5 @@
 """CSIDriver: how the cluster works with a volume driver."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

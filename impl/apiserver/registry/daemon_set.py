@@ -1,7 +1,5 @@
 """DaemonSet: a pod on each node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import MappingProxyType
 

@@ -1,7 +1,5 @@
 """The rules that ConfigMap and Secret share: named contents, which may be made immutable."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

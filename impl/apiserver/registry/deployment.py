@@ -1,7 +1,5 @@
 """Deployment: replaces pods by those of a new template, step by step."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import MappingProxyType
 

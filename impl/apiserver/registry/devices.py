@@ -3,8 +3,6 @@
 The expressions of selectors, the attributes of devices and the status of claims are stored as they are given.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """EndpointSlice: some of the addresses behind a service."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import addresses, checks

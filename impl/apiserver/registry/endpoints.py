@@ -1,7 +1,5 @@
 """Endpoints: the addresses behind a service, as one object. EndpointSlices have replaced it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import addresses, checks

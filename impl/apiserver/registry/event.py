@@ -4,8 +4,6 @@ The groups "" and events.k8s.io serve the same objects, stored as those of the c
 some fields, and more rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver.checks import immutable, qualified

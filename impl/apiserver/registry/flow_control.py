@@ -3,8 +3,6 @@
 They are validated and stored, and limit no request.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator

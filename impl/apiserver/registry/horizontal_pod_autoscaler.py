@@ -1,7 +1,5 @@
 """HorizontalPodAutoscaler: how many replicas a workload has, according to metrics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.impl.apiserver.checks import at_least, between, named, supports

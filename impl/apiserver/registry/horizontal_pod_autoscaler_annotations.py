@@ -3,8 +3,6 @@
 They have JSON in the form of older versions, with its members in the order of Go's structures.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from typing import Any

@@ -4,8 +4,6 @@ This version has fields for the utilization of the CPU. Everything else is in an
 they have read lose nothing.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import (

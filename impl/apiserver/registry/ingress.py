@@ -1,7 +1,5 @@
 """Ingress: routes requests from outside to services by host and path. Its class names the controller that does it."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

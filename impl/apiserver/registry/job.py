@@ -1,7 +1,5 @@
 """Job: pods that run until enough of them have succeeded (kubernetes, pkg/apis/batch and pkg/registry/batch/job)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.impl.apiserver import label_selectors

@@ -3,8 +3,6 @@
 A job ends once, and then keeps its numbers and times.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 

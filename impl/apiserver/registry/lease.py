@@ -1,7 +1,5 @@
 """Lease: who holds a lock, and since when. Leader election and the heartbeats of nodes use it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

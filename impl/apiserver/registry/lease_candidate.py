@@ -1,7 +1,5 @@
 """LeaseCandidate, and the Lease of a server that has the feature gate CoordinatedLeaderElection."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

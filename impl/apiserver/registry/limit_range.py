@@ -1,7 +1,5 @@
 """LimitRange: bounds and defaults for the requests of containers, pods and claims. The plugin LimitRanger applies them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """Namespace: it ends when what is in it has been deleted, and `spec.finalizers` is empty."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver.defaults import fill

@@ -1,7 +1,5 @@
 """NetworkPolicy: which pods may talk to which."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from ipaddress import ip_network
 

@@ -1,7 +1,5 @@
 """Node: a machine that runs pods. Its kubelet writes the status."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver import addresses, checks

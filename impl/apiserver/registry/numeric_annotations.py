@@ -1,7 +1,5 @@
 """Annotations that stand for numeric fields of older versions, which the server converts (pkg/apis/apps/v1/conversion.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.integers import parse_integer
 from kubeproof.impl.apiserver.schema import NotDecodable
 from kubeproof.impl.apiserver.strategy import Object

@@ -1,7 +1,5 @@
 """PersistentVolume: storage of the cluster, which one claim may use."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from posixpath import normpath
 

@@ -1,7 +1,5 @@
 """PersistentVolumeClaim: what a pod needs of storage. It is bound to one volume."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Pod: containers that run together on a node."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kubeproof.impl.apiserver.defaults import fill

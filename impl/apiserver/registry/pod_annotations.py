@@ -1,7 +1,5 @@
 """Annotations of pods that have a meaning (kubernetes, ValidatePodSpecificAnnotations)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Containers of pods: their defaults and rules (kubernetes, pkg/apis/core/v1/defaults.go and validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """PodDisruptionBudget: how many pods of an application may be evicted at once."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import label_selectors

@@ -1,7 +1,5 @@
 """Variables of containers, and the fields of pods that they show (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 

@@ -1,7 +1,5 @@
 """Names of images, as far as the server reads them (distribution, reference.go)."""
 
-from __future__ import annotations
-
 import re
 
 REPOSITORY_MAX = 255

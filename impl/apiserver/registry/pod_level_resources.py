@@ -1,7 +1,5 @@
 """Resources of a whole pod, which its containers share (kubernetes, KEP-2837 and validatePodResources)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.amounts import HUGE_PAGES, QOS, Amounts, amounts, of_pod

@@ -1,7 +1,5 @@
 """Probes and lifecycle hooks of containers (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Resizing: a pod that runs gets more or less CPU and memory (kubernetes, ValidatePodResize and dropNonResizeUpdates)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

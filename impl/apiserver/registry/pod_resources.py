@@ -1,7 +1,5 @@
 """Resources that containers request, and the quality of service that follows (kubernetes, pkg/apis/core/helper/qos)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Scheduling fields of pods: selectors, affinity, tolerations and spreading (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.impl.apiserver import label_selectors

@@ -1,7 +1,5 @@
 """Security contexts of pods and containers (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

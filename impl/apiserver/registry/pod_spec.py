@@ -1,7 +1,5 @@
 """The specification of pods, alone and in templates (kubernetes, pkg/apis/core/v1/defaults.go and validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.checks import address, between, choice, formed, named, qualified

@@ -1,7 +1,5 @@
 """The status of pods, which kubelets write (kubernetes, ValidatePodStatusUpdate)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.impl.apiserver import addresses

@@ -1,7 +1,5 @@
 """Templates of pods, from which workloads create them."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Iterator
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Permitted changes of existing pods (kubernetes, ValidatePodUpdate, ValidatePodResize and others)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_value

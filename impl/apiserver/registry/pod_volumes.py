@@ -1,7 +1,5 @@
 """Volumes of pods, and where containers mount them (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from kubeproof.impl.apiserver.checks import between, choice, named

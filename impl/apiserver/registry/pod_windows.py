@@ -1,7 +1,5 @@
 """Security options of Windows containers (kubernetes, validateWindowsSecurityContextOptions)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

@@ -1,7 +1,5 @@
 """PriorityClass: a name for a number. Pods get the number when they are created."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

@@ -1,7 +1,5 @@
 """ReplicaSet: a number of equal pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import MappingProxyType
 

@@ -1,7 +1,5 @@
 """ReplicationController: a number of equal pods. ReplicaSet has replaced it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from types import MappingProxyType
 

@@ -1,7 +1,5 @@
 """Names of resources in quotas, limit ranges and the status of nodes, and their amounts (pkg/apis/core/helper)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.errors import Cause, invalid_value

@@ -1,7 +1,5 @@
 """ResourceQuota: how much a namespace may have. The admission plugin ResourceQuota enforces what the status says."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

@@ -1,7 +1,5 @@
 """Roles and their bindings, alone and cluster-wide (kubernetes, pkg/apis/rbac/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import label_selectors

@@ -1,7 +1,5 @@
 """RuntimeClass: the container runtime of pods, what it costs, and the nodes that have it (kubernetes, pkg/apis/node)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

@@ -1,7 +1,5 @@
 """Secret: data in base64, whose type says what there must be."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 Cluster IPs and node ports come from the admission plugin ServiceAddresses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """ServiceAccount: the identity of pods towards the API server."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
 
 

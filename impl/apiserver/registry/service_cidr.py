@@ -3,8 +3,6 @@
 They are validated and stored; the server allocates addresses without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import addresses, checks

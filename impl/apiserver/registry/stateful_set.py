@@ -1,7 +1,5 @@
 """StatefulSet: pods with names and volumes of their own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import MappingProxyType
 

@@ -1,7 +1,5 @@
 """StorageClass: how volumes are made for claims."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

@@ -1,7 +1,5 @@
 """Kinds of storage, with the rules that volumes of pods and PersistentVolumes share (kubernetes, pkg/apis/core/validation)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """How a webhook is reached, for admission and for conversion (apiserver, pkg/util/webhook/validation.go)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from urllib.parse import SplitResult, urlsplit

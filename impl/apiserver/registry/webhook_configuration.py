@@ -1,7 +1,5 @@
 """MutatingWebhookConfiguration and ValidatingWebhookConfiguration (kubernetes, pkg/apis/admissionregistration)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

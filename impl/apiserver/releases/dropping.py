@@ -1,7 +1,5 @@
 """Drops the fields that only later releases store (dropDisabledFields). schema/gated.py drops those that none stores."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.releases.fields import CONTAINERS, Match, find_fields, find_pod_fields

@@ -1,7 +1,5 @@
 """Finds fields by patterns such as `spec.rules.host`, which pass through lists."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 They are stored as they are written, and all other rules apply to what they mean: 0127.0.0.1 is still a loopback address.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from copy import deepcopy
 

@@ -4,8 +4,6 @@ An API server accepts only the libraries of the release before it, so that it ca
 apiserver's pkg/cel/environment/base.go).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """Validates an object as a release does: by the rules of its strategy, without those that the release lacks, and with its own."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.apiserver import checks

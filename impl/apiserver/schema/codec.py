@@ -4,8 +4,6 @@ Both forms have every field that Go always shows: structs that are no pointers, 
 has no value, JSON has null, also for an empty list or map. A decoded object has [] and {} instead, and no null.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Literal
 

@@ -3,8 +3,6 @@
 The texts are those of Kubernetes. Copyright The Kubernetes Authors, licensed under the Apache License, Version 2.0.
 """
 
-from __future__ import annotations
-
 import bz2
 import json
 from functools import cache

@@ -1,7 +1,5 @@
 """Why a JSON value is no object of a type."""
 
-from __future__ import annotations
-
 from typing import Any
 
 SHOWN_MAX = 50

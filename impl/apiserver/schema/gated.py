@@ -3,8 +3,6 @@
 The types omit these fields, so for a release that does not declare them they are unknown fields like any other.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.schema.types import Type

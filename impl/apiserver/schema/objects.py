@@ -1,7 +1,5 @@
 """Decodes and encodes objects by the types of their kinds."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from functools import cache
 from typing import Any

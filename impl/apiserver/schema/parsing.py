@@ -1,7 +1,5 @@
 """Parses JSON as the API server does (sigs.k8s.io/json): UTF-8 only, and what is no character becomes U+FFFD."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from json import JSONDecoder

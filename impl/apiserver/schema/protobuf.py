@@ -3,8 +3,6 @@
 An object is an envelope with its kind, and a message whose fields have the numbers in types.json. Unknown fields are skipped.
 """
 
-from __future__ import annotations
-
 import pickle
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Checks values that are no lists or structs, and brings them to the form that Go shows (apimachinery, pkg/apis/meta/v1)."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Finds unknown and duplicate fields, which `fieldValidation` is about (sigs.k8s.io/json, UnmarshalStrict)."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

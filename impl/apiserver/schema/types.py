@@ -1,7 +1,5 @@
 """Reads types.json, when a type is used for the first time."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass, field

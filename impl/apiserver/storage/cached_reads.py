@@ -3,8 +3,6 @@
 A consistent read is answered from memory if the cache has seen the newest version of the store, else by the store.
 """
 
-from __future__ import annotations
-
 from typing import cast
 
 from kubeproof.impl.apiserver.selectors import fields_of

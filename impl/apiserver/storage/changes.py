@@ -1,7 +1,5 @@
 """Changes of stored objects, as watches see them (k8s.io/apiserver, pkg/storage/etcd3/event.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cached_property, lru_cache
 

@@ -1,7 +1,5 @@
 """Continue tokens: where the next page of a list begins, and at which version (k8s.io/apiserver, pkg/storage/continue.go)."""
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Why the storage rejects a request (k8s.io/apiserver, pkg/storage/errors.go). Nothing has changed then."""
 
-from __future__ import annotations
-
 
 class StorageError(Exception):
     """A rejected request."""

@@ -1,7 +1,5 @@
 """Objects, their keys in etcd, and their stored form. The resourceVersion is the revision of the last write."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -3,8 +3,6 @@
 So the same code runs where etcd answers at once (`run`), and where a request crosses a network and may get lost.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 
 from kubeproof.impl.store import StoreError

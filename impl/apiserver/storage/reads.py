@@ -3,8 +3,6 @@
 A read without a version is consistent: it shows the newest state. With a version it is "not older than" it, or exactly of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from enum import StrEnum
 from typing import Any, NamedTuple, cast

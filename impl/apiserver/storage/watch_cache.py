@@ -3,8 +3,6 @@
 It shows a state that the store had. Changes reach it in steps of their own, so the caches of several servers may lag differently.
 """
 
-from __future__ import annotations
-
 import sys
 from bisect import bisect_left, insort
 from collections import deque

@@ -4,8 +4,6 @@ A caller may suggest a cached object, which saves a read. It never decides: what
 object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import NamedTuple, cast

@@ -1,7 +1,5 @@
 """Tables: objects as `kubectl get` prints them (kubernetes, pkg/printers/internalversion/printers.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.apiserver.strategy import Kind, Object

@@ -1,7 +1,5 @@
 """The table of APIServices (kube-aggregator, pkg/registry/apiservice/etcd/etcd.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, Column, Layout, at
 

@@ -1,7 +1,5 @@
 """The table of HorizontalPodAutoscalers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The table of CertificateSigningRequests."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, NONE, Column, Layout, at, duration, text
 

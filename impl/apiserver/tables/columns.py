@@ -1,7 +1,5 @@
 """Columns of tables, and the texts that several kinds have in their cells."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from math import inf

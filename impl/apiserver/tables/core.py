@@ -1,7 +1,5 @@
 """Tables of the core kinds that have no pods, network or volumes of their own."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, NONE, UNKNOWN, Column, Layout, at, field, length, since, text, wide
 

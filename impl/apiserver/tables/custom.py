@@ -1,7 +1,5 @@
 """Tables of custom kinds: their columns are in the CustomResourceDefinition (apiextensions-apiserver, tableconvertor)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress

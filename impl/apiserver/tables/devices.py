@@ -1,7 +1,5 @@
 """Tables of dynamic resource allocation."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, Column, Layout, at, text
 

@@ -1,7 +1,5 @@
 """Tables of API priority and fairness."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import AGE, NAME, NONE, Column, Layout, at, field, text
 

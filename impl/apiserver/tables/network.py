@@ -1,7 +1,5 @@
 """Tables of services, endpoints, ingresses and network policies."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.impl.apiserver.strategy import Object

@@ -1,7 +1,5 @@
 """The table of pods: what their containers are doing."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

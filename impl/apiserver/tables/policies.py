@@ -1,7 +1,5 @@
 """Tables of what limits others: disruption budgets, priorities, rights and admission."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import (
     AGE,

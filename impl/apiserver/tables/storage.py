@@ -1,7 +1,5 @@
 """Tables of volumes and what belongs to them."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import (
     AGE,

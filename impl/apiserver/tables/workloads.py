@@ -1,7 +1,5 @@
 """Tables of workloads: kinds with a pod template."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.tables.columns import (
     AGE,

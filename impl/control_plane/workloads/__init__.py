@@ -1,7 +1,5 @@
 """Workloads: what people do in a cluster besides running applications. Each has a file."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple

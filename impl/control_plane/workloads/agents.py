@@ -3,8 +3,6 @@
 No node has room for two, and some pods always wait for a node. So the scheduler must know at any time what runs where.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, create, delete, merge
 from kubeproof.impl.control_plane.manifests import alone, pod_spec, replicated
 from kubeproof.impl.control_plane.people import IS_THERE, OK_CODES, Operation, People, pods_of

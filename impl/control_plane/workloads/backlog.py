@@ -1,7 +1,5 @@
 """A backlog: more pods are wanted than there is room for, and take whatever becomes free."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import DEPLOYMENTS, create, merge
 from kubeproof.impl.control_plane.manifests import pod_spec, replicated
 from kubeproof.impl.control_plane.people import IS_THERE, OK_CODES, Operation, People

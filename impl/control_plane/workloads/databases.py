@@ -1,7 +1,5 @@
 """Databases: StatefulSets, which administrators scale, and whose pods they delete."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import PODS, STATEFUL_SETS, create, delete, merge
 from kubeproof.impl.control_plane.manifests import pod_spec, replicated
 from kubeproof.impl.control_plane.people import IS_THERE, OK_CODES, Operation, People, pods_of

@@ -3,8 +3,6 @@
 So they close a node for new pods and open it again. Sometimes they look at the file once more before they create the Node.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import NODES, Object, create, delete, get, merge
 from kubeproof.impl.control_plane.people import OK_CODES, Operation, People
 from kubeproof.impl.sim.streams import Stream

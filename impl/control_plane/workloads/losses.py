@@ -3,8 +3,6 @@
 One of the nodes is deleted with its machine. On the other, operators delete by force what is about to end.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from kubeproof.impl.apiserver.messages import Request

@@ -1,7 +1,5 @@
 """Maintenance: operators give a node a taint, think again, and remove it. Most pods are evicted at once, some wait."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import DEPLOYMENTS, NODES, Object, create, get, replace
 from kubeproof.impl.control_plane.manifests import pod_spec, replicated
 from kubeproof.impl.control_plane.people import IS_THERE, OK_CODES, Operation, People

@@ -1,7 +1,5 @@
 """Objects change their owners: accounts come with what belongs to them, and pods are taken out of service to be examined."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,

@@ -3,8 +3,6 @@
 A new machine has the name of the one before, and an id of its own, as when Amazon's cloud gives an address again.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 

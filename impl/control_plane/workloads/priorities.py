@@ -1,7 +1,5 @@
 """Priorities: urgent pods take the place of agents (agents.py), and go again before they have run for long."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import PODS, Resource, create
 from kubeproof.impl.control_plane.manifests import alone, pod_spec

@@ -1,7 +1,5 @@
 """A team whose namespace has a ResourceQuota. It creates as much as it may, also under names that are taken."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.client.requests import NAMESPACES, RESOURCE_QUOTAS, SECRETS, create, get
 from kubeproof.impl.control_plane.people import OK_CODES, Operation, People

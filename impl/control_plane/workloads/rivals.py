@@ -3,8 +3,6 @@
 They use the ports of the servers instead of the load balancer, so that they also reach a server that is cut off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from functools import partial
 from itertools import count

@@ -1,7 +1,5 @@
 """Scripts that do not ask before they write. API servers have to reject what would do harm."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.messages import Request, Response

@@ -3,8 +3,6 @@
 Kubernetes prints the struct with go-spew (utils, dump/dump.go). So the hash changes with a version that adds a field.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -4,8 +4,6 @@ Changes apply to the voters of the incoming half; the outgoing half holds the vo
 thesis section 4.3; the exact checks and their order are etcd's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Membership change requests: both versions and their text forms (etcd raftpb/confchange.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from enum import IntEnum
 from typing import NamedTuple

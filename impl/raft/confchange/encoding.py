@@ -4,8 +4,6 @@ Fields that etcd always sets (type, node id) are always written; the others only
 order, uses the last value of a repeated one and skips unknown ones, as protobuf requires.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.protobuf import read_varint, write_field

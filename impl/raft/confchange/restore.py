@@ -1,7 +1,5 @@
 """Restores a tracked membership from a stored ConfState (etcd confchange/restore.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.raft.confchange.changer import Changer, Membership
 from kubeproof.impl.raft.confchange.conf_change import ConfChangeSingle, ConfChangeType
 from kubeproof.impl.raft.types import ConfState

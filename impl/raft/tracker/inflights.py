@@ -1,7 +1,5 @@
 """The sliding window of appends that a leader has sent to a peer and that the peer has not acknowledged yet."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A leader's view of one peer's log, which determines what it sends to the peer (etcd tracker/progress.go)."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

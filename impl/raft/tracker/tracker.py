@@ -1,7 +1,5 @@
 """The active configuration, each peer's progress, and the votes of the current election (etcd tracker/tracker.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

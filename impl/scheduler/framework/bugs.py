@@ -3,8 +3,6 @@
 They are mistakes in decisions; those in what the scheduler remembers are in `scheduler/bugs.py`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.impl.bugs import bug, bugs_of, switch_on_released

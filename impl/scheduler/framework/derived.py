@@ -1,7 +1,5 @@
 """What was computed from the nodes of a cache, and stays true for most of them, as a placement changes only one node."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Mapping
 from itertools import islice

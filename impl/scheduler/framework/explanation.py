@@ -1,7 +1,5 @@
 """Explains decisions: everything that is wrong with a node, not only the first reason."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.scheduler.framework.infos import PodInfo

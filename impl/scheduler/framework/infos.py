@@ -1,7 +1,5 @@
 """Objects as the scheduler has them: never changed, so that whatever was computed from one is remembered with it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property, lru_cache

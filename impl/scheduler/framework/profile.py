@@ -1,7 +1,5 @@
 """A profile: the plugins of each extension point, in order."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """One scheduling cycle: finds the best node for a pod, or makes room for it (kube-scheduler, schedule_one.go)."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Values of a configuration with their places, by which messages name them."""
 
-from __future__ import annotations
-
 import json
 from typing import Any, NamedTuple
 

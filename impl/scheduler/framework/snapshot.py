@@ -1,7 +1,5 @@
 """The state of the cluster that a decision is based on. Each change gives a new snapshot, which shares all that is the same."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

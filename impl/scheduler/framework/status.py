@@ -1,7 +1,5 @@
 """Results of plugins, other than success, which is None (kube-scheduler, framework/interface.go)."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import NamedTuple
 

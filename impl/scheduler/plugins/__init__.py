@@ -1,7 +1,5 @@
 """The plugins that Kubernetes enables by default."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.scheduler.framework import Plugin, Profile, Setting

@@ -1,7 +1,5 @@
 """Terms of pod affinity and anti-affinity: which other pods a pod wants to be near to, or far from."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Claims and volumes of pods (component-helpers, storage/volume)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo, Snapshot, remembered
 from kubeproof.impl.scheduler.framework.infos import Object
 

@@ -1,7 +1,5 @@
 """In-tree volumes that CSI drivers have taken over, as the scheduler reads them (k8s.io/csi-translation-lib, plugins)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.scheduler.framework import ObjectInfo, Snapshot, remembered

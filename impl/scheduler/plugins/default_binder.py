@@ -1,7 +1,5 @@
 """DefaultBinder: sends the binding to the API server."""
 
-from __future__ import annotations
-
 from kubeproof.impl.client.requests import PODS, create
 from kubeproof.impl.scheduler.framework import Code, Plugin, PodInfo, Status, Work
 

@@ -1,7 +1,5 @@
 """DefaultPreemption: evicts pods of a lower priority (kube-scheduler, framework/preemption and plugins/defaultpreemption)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from kubeproof.impl.apiserver.label_selectors import selector_of

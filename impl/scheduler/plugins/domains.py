@@ -1,7 +1,5 @@
 """Numbers of pods in topology domains, by the value of the label that nodes of a domain have in common."""
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Mapping
 

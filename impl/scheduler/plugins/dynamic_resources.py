@@ -1,7 +1,5 @@
 """DynamicResources: claims of devices, which are not supported (kube-scheduler, plugins/dynamicresources)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.scheduler.framework import SKIP, Change, Code, CycleState, Plugin, PodInfo, Setting, Status, unschedulable

@@ -1,7 +1,5 @@
 """ImageLocality: prefers nodes that have a pod's images already."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """InterPodAffinity: pods that want to be near to each other, or far apart (kube-scheduler, plugins/interpodaffinity)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """NodeAffinity: pods choose nodes by labels and names."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any
 

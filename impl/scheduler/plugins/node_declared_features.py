@@ -1,7 +1,5 @@
 """NodeDeclaredFeatures: some pods need features that a node says it has (kube-scheduler, plugins/nodedeclaredfeatures)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.framework import (
     SKIP,

@@ -1,7 +1,5 @@
 """NodeName: a pod that names its node fits on no other."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import SKIP, CycleState, NodeInfo, Plugin, Status, unresolvable
 
 REJECTION = unresolvable("node(s) didn't match the requested node name")

@@ -1,7 +1,5 @@
 """NodePorts: a port of a node belongs to one pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """NodeResourcesBalancedAllocation: prefers nodes that a pod makes more balanced, with as much of each resource in use."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import sqrt
 

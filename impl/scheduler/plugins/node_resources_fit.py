@@ -1,7 +1,5 @@
 """NodeResourcesFit: a node needs room for what a pod requests (kube-scheduler, plugins/noderesources/fit.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Selectors of nodes by labels and name (component-helpers, scheduling/corev1/nodeaffinity)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

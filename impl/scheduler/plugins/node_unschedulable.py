@@ -1,7 +1,5 @@
 """NodeUnschedulable: no new pods for nodes that are cordoned."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,

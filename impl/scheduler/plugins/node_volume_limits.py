@@ -1,7 +1,5 @@
 """NodeVolumeLimits: a node can attach only so many volumes of a driver (kube-scheduler, plugins/nodevolumelimits)."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from kubeproof.impl.release import Behaviour, Release

@@ -1,7 +1,5 @@
 """Scores between 0 and 100 from any numbers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 

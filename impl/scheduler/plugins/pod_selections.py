@@ -1,7 +1,5 @@
 """Counts the pods on nodes by what selects them."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from kubeproof.impl.scheduler.framework import NodeInfo, PodInfo, per_node

@@ -1,7 +1,5 @@
 """PodTopologySpread: spreads pods over zones, nodes and other domains (kube-scheduler, plugins/podtopologyspread)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from heapq import nsmallest
 from math import log

@@ -1,7 +1,5 @@
 """PrioritySort: pods of a higher priority come first."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import Plugin, PodInfo
 
 

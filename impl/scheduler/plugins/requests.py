@@ -3,8 +3,6 @@
 Amounts are whole numbers: thousandths of a CPU, and units of everything else.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from kubeproof.impl.apiserver.quantities import parse

@@ -1,7 +1,5 @@
 """SchedulingGates: pods wait until their `schedulingGates` are removed."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import Change, Plugin, PodInfo, Status, unresolvable
 
 

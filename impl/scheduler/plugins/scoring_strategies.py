@@ -1,8 +1,6 @@
 """How much a node is worth that is used so far (kube-scheduler, plugins/noderesources/{least,most}_allocated.go and
 requested_to_capacity_ratio.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

@@ -1,8 +1,6 @@
 """Topology spread constraints: those of a pod, and those that it gets by default (kube-scheduler, plugins/podtopologyspread and
 plugins/helper/spread.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """TaintToleration: pods keep away from nodes with taints that they do not tolerate."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.impl.scheduler.framework import (

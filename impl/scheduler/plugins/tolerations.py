@@ -1,7 +1,5 @@
 """Taints and what tolerates them (api, core/v1/toleration.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,8 +1,6 @@
 """VolumeBinding: a node must reach the volumes of a pod; claims get theirs where the pod runs (kube-scheduler,
 plugins/volumebinding)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,8 +1,6 @@
 """Finds volumes for claims that wait for their pod (component-helpers, storage/volume/pv_helpers.go; kube-scheduler,
 plugins/volumebinding/binder.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 

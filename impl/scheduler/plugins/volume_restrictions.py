@@ -1,7 +1,5 @@
 """VolumeRestrictions: disks that pods cannot share (kube-scheduler, plugins/volumerestrictions)."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.scheduler.framework import (

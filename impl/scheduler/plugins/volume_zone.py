@@ -1,7 +1,5 @@
 """VolumeZone: pods run in the zones and regions of their volumes (kube-scheduler, plugins/volumezone)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,

@@ -1,7 +1,5 @@
 """Terms and formulas in TLA+. A sort is a constant set, a relation is a set of tuples, and a function is a function."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby

@@ -3,8 +3,6 @@
 Only a part with exactly the helper's structure is replaced, so a wrong guess costs readability and never changes the meaning.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

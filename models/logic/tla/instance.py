@@ -1,7 +1,5 @@
 """Chooses the small instance that TLC searches: the sizes of the sorts, and a first state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Text in TLA+. The column of a bullet decides where its list ends, so pieces of several lines are always moved as a whole."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections.abc import Collection, Sequence

@@ -3,8 +3,6 @@
 Rigid symbols are variables that never change, and not constants, so that TLC can try all their values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from copy import copy
 from typing import Any

@@ -4,8 +4,6 @@ WF counts only steps that change the state, so it assumes slightly more than the
 also holds in TLA+.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.models.logic.actions import Action

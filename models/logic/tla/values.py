@@ -1,7 +1,5 @@
 """The whole value of a relation or function in TLA+: after a step, and in the initial states."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

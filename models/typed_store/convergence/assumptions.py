@@ -1,7 +1,5 @@
 """What a proof of convergence takes for granted, besides the assumptions of ../assumptions.py."""
 
-from __future__ import annotations
-
 from kubeproof.models.logic.hypotheses import Hypothesis
 from kubeproof.models.typed_store.outline import Outline
 

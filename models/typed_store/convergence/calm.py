@@ -1,7 +1,5 @@
 """Executes whole reconciles with current reads on concrete objects. The writes are those of ../replay.py."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Says what a program must do so that a decision is sure to be taken, if the design does not declare enough for that."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.models.logic.formulas import TRUE, And, Formula, conjunction

@@ -1,7 +1,5 @@
 """Repeats the proofs of convergence without the defaults of ../favours.py, and with the removals of ../overtaking.py."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 
 from kubeproof.models.typed_store.convergence.demands import list_demands

@@ -3,8 +3,6 @@
 The prover's quantifiers must know whether they stand under an even number of negations, which `is_positive` says throughout.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ They repeat if they lead back to the same store, up to a renaming of UIDs and op
 then ignore. Such a loop counts only if it is fair, since a task that it postpones for ever might have ended it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from random import Random

@@ -1,7 +1,5 @@
 """The finite sets that may shrink as a design does its work. Any such set is sound, so these are only guesses."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -3,8 +3,6 @@
 A decision is fair only if the controller learns of its work, which wakeups.py proves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from copy import copy
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Proves that something is impossible in every store that a design can reach, with the vocabulary and the lemmas of ../proof."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from functools import cached_property

@@ -11,8 +11,6 @@ earlier ones have said. If no decision remains, there is no such run.
 The first two find a lexicographic ranking. With the third, a proof can wait for one decision before it looks at the others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from enum import Enum, auto

@@ -1,7 +1,5 @@
 """Tests the remedy for a missed event: a watch on all changes of a kind. A watch cannot affect the other properties."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from copy import copy
 

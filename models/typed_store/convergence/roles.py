@@ -1,7 +1,5 @@
 """What can be read off the declarations: which decisions go on in the calm, what makes them run, and what they can affect."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.models.logic.formulas import Formula

@@ -1,7 +1,5 @@
 """Asks the frames of ../search for runs that end before a goal, and for runs that may lead into a loop."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 

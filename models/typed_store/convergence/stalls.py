@@ -1,7 +1,5 @@
 """Confirms on concrete objects that nothing has to be written after a run. search.py has the same rules for the solver."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.models.typed_store.convergence.calm import Continuation, Moment, is_reported, list_changes

@@ -1,7 +1,5 @@
 """Says in words why a run does not converge, and what to do about it. ../story.py tells its requests."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

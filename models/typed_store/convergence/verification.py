@@ -1,7 +1,5 @@
 """Decides the goals of a design, and whether it stops writing, by proofs and searches in turn. The cheaper ones come first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from kubeproof.models.typed_store.convergence.loops import PATIENT, Loop, find_loop, finish_postponed

@@ -4,8 +4,6 @@
 `QueuedWakeups` has the work queue of controller-runtime instead, whose key is the name of the object that `Reconcile` gets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from copy import copy
 from functools import partial

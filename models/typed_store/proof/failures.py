@@ -1,7 +1,5 @@
 """Turns the model that a failed proof leaves into concrete objects, so that it can be shown in the user's terms."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Proves properties by induction on the last write of a run. The invariants are proven together, so each may help the others."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from contextvars import ContextVar

@@ -4,8 +4,6 @@ A lemma about the past names a version by a choice that every finite run allows:
 That choice is trusted. What the lemma says about the chosen version, and about the steps that can have written it, is proven.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ the formulas have a model, each rule whose flag is true there is applied to each
 can only lose a proof, so nothing here affects soundness, provided that no flag stands under a negation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ The versions that a step has read, the values that it has chosen and the times o
 that it has written. So two lemmas that lead to the same version also lead to the same reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The vocabulary in which a proof speaks of any run. Nothing in it changes: a state is what was written before a time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any

@@ -1,7 +1,5 @@
 """Values and versions as bit vectors. A value is 0 if it is absent. The texts of the design follow, and then invented values."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import Any, NamedTuple
 

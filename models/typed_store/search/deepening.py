@@ -1,7 +1,5 @@
 """Finds shortest runs, by asking for one more write at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """One write of a run as a formula: the choice among all steps of the design, and what each of them requires."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Constraints that leave only the runs of one process with one worker, as ../processes.py defines them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import z3

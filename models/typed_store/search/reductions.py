@@ -3,8 +3,6 @@
 Most of a search goes into showing that there is no shorter run. Without these, that takes minutes for ten writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 import z3

@@ -1,7 +1,5 @@
 """A small correct trace of each format that is not about Kubernetes, and the edit that makes it wrong."""
 
-from __future__ import annotations
-
 import json
 
 from kubeproof.conformance.check import check_file

@@ -1,7 +1,5 @@
 """A field that a foreign format lacks is unknown. It is not 0, false or nil."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

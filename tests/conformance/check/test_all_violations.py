@@ -1,7 +1,5 @@
 """`check --all`: recorded answers are compared behind the first wrong one; a Run of Raft ends there."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

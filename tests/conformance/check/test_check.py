@@ -1,7 +1,5 @@
 """`check_file`: the result's fields, what is invalid and what is violated, and limits."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import random

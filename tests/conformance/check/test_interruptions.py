@@ -1,7 +1,5 @@
 """A limit never makes a violated trace hold, and the violations before it survive."""
 
-from __future__ import annotations
-
 import json
 from itertools import count
 

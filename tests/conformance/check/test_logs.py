@@ -1,7 +1,5 @@
 """Recordings as logs and tools leave them: the verdict is that of the recording, and half an event is never passed over."""
 
-from __future__ import annotations
-
 import bz2
 import gzip
 import io

@@ -1,7 +1,5 @@
 """Every reader of outside input gets damaged copies of good files. It returns a verdict or InvalidInput, never another error."""
 
-from __future__ import annotations
-
 import gzip
 import time
 from collections.abc import Callable

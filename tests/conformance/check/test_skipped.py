@@ -1,7 +1,5 @@
 """The result for a folder names what was not checked."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """No reader drops a key in silence if that changes a verdict, and harmless keys change nothing."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

@@ -1,7 +1,5 @@
 """No line is dropped in silence: in every format, one line is wrapped as loggers do it, or damaged."""
 
-from __future__ import annotations
-
 import json
 import random
 import re

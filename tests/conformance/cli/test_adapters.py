@@ -1,7 +1,5 @@
 """`kubeproof adapters` with an empty cache folder and without a package index."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

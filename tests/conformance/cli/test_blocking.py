@@ -1,7 +1,5 @@
 """Each class of the contract of `kubeproof verify --base` has its exit code, and `accept` and `forbid` move it."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

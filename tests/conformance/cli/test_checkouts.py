@@ -1,7 +1,5 @@
 """`kubeproof verify --base` with submodules, shallow clones, ignored files, and inputs that are rendered only in part."""
 
-from __future__ import annotations
-
 import json
 from contextlib import chdir
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Values that often are passwords stay out of everything that `kubeproof manifests` and `kubeproof schedule` write."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

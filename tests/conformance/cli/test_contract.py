@@ -1,7 +1,5 @@
 """The contract of docs/command-line.md: fields, exit codes, one object for each subject, one clear line for bad input."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

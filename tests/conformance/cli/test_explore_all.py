@@ -1,7 +1,5 @@
 """`kubeproof explore failover --all`: the table, its JSON, and the copy of it in the manual."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubeproof explore` as users call it: groups, threads, whole states, checkpoints, and what people read."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

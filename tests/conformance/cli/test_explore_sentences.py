@@ -1,7 +1,5 @@
 """The text of `kubeproof explore` says what was checked, how far, and what to do."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubeproof check` as a program, with input and surroundings that mean no good."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

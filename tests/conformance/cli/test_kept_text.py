@@ -1,7 +1,5 @@
 """`init` and `--update-accepted` keep what the user has written, and a full disk leaves no fragment."""
 
-from __future__ import annotations
-
 import resource
 import tomllib
 from functools import partial

@@ -1,7 +1,5 @@
 """After `kill -9`, `prove` and `verify` go on with what was not finished, and leave no half-written file."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -3,8 +3,6 @@
 Below them both grow no faster than the input.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

@@ -1,7 +1,5 @@
 """`kubeproof manifests` on the command line, in Python, and in the configuration of a repository."""
 
-from __future__ import annotations
-
 import json
 import shlex
 import sys

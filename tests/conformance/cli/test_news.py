@@ -1,7 +1,5 @@
 """The first word and the first sentence of `simulate` and `explore` tell what has happened."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.commands import run

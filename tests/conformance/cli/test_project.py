@@ -1,7 +1,5 @@
 """`kubeproof init` and `kubeproof verify` in a repository of one's own."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

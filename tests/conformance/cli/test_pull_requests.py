@@ -1,7 +1,5 @@
 """`kubeproof verify --base` fails on what a pull request causes, once, and at its line."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubeproof recorder`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubeproof manifests` and `kubeproof init` on whole repositories, with charts, kustomizations and other files."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tomllib

@@ -1,7 +1,5 @@
 """Results say which properties they have checked, and `holds` needs some, and all that are required."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

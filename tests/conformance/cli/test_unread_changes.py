@@ -1,7 +1,5 @@
 """With `verify --base`, a change of an object that no search reads starts no search."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

@@ -1,7 +1,5 @@
 """A proxy between the checks and the reference store, and faults to plant in it: at least one for each row."""
 
-from __future__ import annotations
-
 import time
 from contextlib import contextmanager
 from threading import Lock

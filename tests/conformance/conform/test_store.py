@@ -1,7 +1,5 @@
 """`kubeproof conform store` passes the reference store, and each row finds a fault that is planted in a proxy."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

@@ -3,8 +3,6 @@
 The command of a fault only creates files. From them the second member learns when to be down, and when to show its planted bug.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import signal

@@ -1,7 +1,5 @@
 """Random small systems, and a plain breadth-first search over their whole states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from itertools import permutations, product

@@ -1,7 +1,5 @@
 """The explorer against a plain search over whole states: the same states, levels, successors, verdict and shortest length."""
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Hashable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Objects that are named to another process: equal on the other side, sent once, and known to both from then on."""
 
-from __future__ import annotations
-
 import pickle
 from multiprocessing import Pipe
 

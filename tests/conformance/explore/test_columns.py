@@ -1,7 +1,5 @@
 """Functions on columns give what they give row by row, and run once for each distinct row."""
 
-from __future__ import annotations
-
 from collections import Counter
 from random import Random
 from typing import NamedTuple

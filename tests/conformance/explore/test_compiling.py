@@ -1,7 +1,5 @@
 """Machine code is never older than its sources, needs no folder that can be written, and is not made where nobody explores."""
 
-from __future__ import annotations
-
 import ast
 import json
 import mmap

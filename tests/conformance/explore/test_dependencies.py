@@ -1,7 +1,5 @@
 """Kept steps are computed again after an edit of any code that they have run, and only then."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from types import FrameType

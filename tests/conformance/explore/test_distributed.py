@@ -1,7 +1,5 @@
 """A search by several workers finds what a search by one finds, however many there are."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Every way to search counts the same dropped steps as the plain semantics, for each bound and budget."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Levels: packed rows are read as they were written, whatever numbers they hold."""
 
-from __future__ import annotations
-
 import numpy as np
 import pytest
 

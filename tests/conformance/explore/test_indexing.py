@@ -1,7 +1,5 @@
 """Machine code spends no time on negative indices. If numba ignored the pass, nothing else would show it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Equal values of different types are different states and messages, for the explorer, the plain search and random walks."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The interpreter finds what machine code finds, and machine code takes over when it is worth the wait."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

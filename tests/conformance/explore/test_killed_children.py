@@ -1,7 +1,5 @@
 """Local steps are complete although the kernel kills the processes that compute them, as it does when memory runs out."""
 
-from __future__ import annotations
-
 import os
 import signal
 from types import SimpleNamespace

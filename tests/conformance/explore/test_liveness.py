@@ -1,7 +1,5 @@
 """What must be possible from everywhere, and what must happen in fair runs, against a plain search over whole states."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import replace
 

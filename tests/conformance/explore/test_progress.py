@@ -1,7 +1,5 @@
 """The line that tells how far a search is: only on a terminal, with an outlook that is none while levels grow."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.explore import progress

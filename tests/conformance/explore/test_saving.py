@@ -1,7 +1,5 @@
 """Checkpoints and kept local steps: what was saved is used, what is damaged or foreign is refused, nothing in it is executed."""
 
-from __future__ import annotations
-
 import os
 import pickle
 import shutil

@@ -1,7 +1,5 @@
 """The table of fingerprints: nothing is lost when it grows, it stays full enough, and threads do not add anything twice."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from math import exp, factorial
 from typing import Any

@@ -1,7 +1,5 @@
 """A declared symmetry is accepted if it is true, and rejected if anything tells the components apart."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Random walks: what they find is a violation, made as short as it can be; and they find nothing where nothing is."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 import pytest

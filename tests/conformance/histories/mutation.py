@@ -1,7 +1,5 @@
 """Mutation of recordings: every line and every field is altered, dropped, duplicated and swapped, one edit at a time."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence

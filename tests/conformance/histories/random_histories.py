@@ -1,7 +1,5 @@
 """Random histories of a model: an object answers clients that overlap, and then something may be changed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random

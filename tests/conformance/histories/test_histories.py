@@ -1,7 +1,5 @@
 """The search for a legal order: hand-written histories, and random ones against an oracle."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

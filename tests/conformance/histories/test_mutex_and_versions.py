@@ -1,7 +1,5 @@
 """Locks and versioned registers: random histories against a trial of all orders, which shares no code with the models."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from itertools import permutations

@@ -1,7 +1,5 @@
 """The oracle: Wing and Gong's search with Lowe's memory of configurations. It knows the model, and none of the reductions."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.histories import NEVER, REJECTED, History, Model
 
 

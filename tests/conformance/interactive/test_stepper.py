@@ -1,7 +1,5 @@
 """Stepping through any model by hand: moving, addresses, searches and saved paths."""
 
-from __future__ import annotations
-
 import json
 import random
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Stepping through a failover by hand, compared with the explorer's own search and with the transcripts of Runs."""
 
-from __future__ import annotations
-
 import json
 import random
 from contextlib import chdir

@@ -1,7 +1,5 @@
 """The fields of a model without a view of its own."""
 
-from __future__ import annotations
-
 import json
 from typing import NamedTuple
 

@@ -2,6 +2,7 @@
 
 import inspect
 import shutil
+from annotationlib import Format, get_annotations
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -48,8 +49,9 @@ def invoke(words):
 @pytest.mark.parametrize("name", WITH_VERDICT)
 def test_a_command_has_a_typed_function(name):
     function = getattr(kubeproof, FUNCTIONS.get(name, name.replace(" ", "_")))
-    assert function.__annotations__.keys() == {*inspect.signature(function).parameters, "return"}
-    for returned in function.__annotations__["return"].split(" | "):
+    annotations = get_annotations(function, format=Format.STRING)
+    assert annotations.keys() == {*inspect.signature(function).parameters, "return"}
+    for returned in annotations["return"].split(" | "):
         assert returned.removeprefix("Outcomes[").removesuffix("]") in kubeproof.__all__
 
 

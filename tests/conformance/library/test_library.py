@@ -1,7 +1,5 @@
 """The functions, the pytest plugin and the strategies, as a project uses them."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

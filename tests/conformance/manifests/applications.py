@@ -1,7 +1,5 @@
 """Reads and checks small applications, for the tests of hooks, references and fields."""
 
-from __future__ import annotations
-
 import yaml
 
 from kubeproof.conformance.manifests.explanations.results import check_manifests

@@ -1,7 +1,5 @@
 """Small manifests for tests of the search."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

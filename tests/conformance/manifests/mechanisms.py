@@ -1,7 +1,5 @@
 """Explores manifests from their file on, for the tests of single mechanisms."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

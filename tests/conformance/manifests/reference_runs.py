@@ -5,8 +5,6 @@ requests interleave with those of the kubelets, of a user and of `kubectl drain`
 a binding to a node that was just cordoned is a declared limit of the search (`CURRENT_CACHES`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from random import Random
 

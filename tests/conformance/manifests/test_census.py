@@ -1,7 +1,5 @@
 """Counting clears nothing that the whole search finds: for linked workloads, changed sizes, zones, ranges and Jobs."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from random import Random

@@ -4,8 +4,6 @@ A seed draws a workload with its Service, budget and volumes, an event, and some
 several random schedules (`reference_runs.py`). The search is that of an invariant which reads just these fields.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from random import Random

@@ -1,7 +1,5 @@
 """The work for a dump grows with its size, and what makes it so changes no result."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from cProfile import Profile

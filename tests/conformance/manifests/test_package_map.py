@@ -1,7 +1,5 @@
 """The docstring of each package is the map of its modules."""
 
-from __future__ import annotations
-
 import re
 from importlib import import_module
 from pkgutil import iter_modules

@@ -1,7 +1,5 @@
 """No invariant holds because of a simplification: its search does without that, or it is unknown and says why."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import combinations
 

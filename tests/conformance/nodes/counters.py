@@ -1,8 +1,6 @@
 # ruff: noqa: ARG002 (it is an interface)
 """Nodes to test clusters with: the leader is told by an event, and counts; nothing is sent but what an event says."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What tests of go.etcd.io/raft need: the program, built if it can be, and scenarios of it."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

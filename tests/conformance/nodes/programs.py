@@ -1,7 +1,5 @@
 """Programs that speak the node protocol: the tutorial's Raft, and what edits make of it."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Mapping
 from pathlib import Path

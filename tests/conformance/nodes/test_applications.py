@@ -1,7 +1,5 @@
 """What the three compiled adapters offer to long runs: a clock, reads, transfers, snapshots with contents, and limits."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

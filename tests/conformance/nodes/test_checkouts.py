@@ -1,7 +1,5 @@
 """`--node FOLDER`. The checkouts are copies of the published libraries, which the shipped adapters have downloaded."""
 
-from __future__ import annotations
-
 import re
 import shlex
 import shutil

@@ -1,7 +1,5 @@
 """Nodes in child processes: what is explored, how they are brought to a state, and that nothing of them is left behind."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Nodes of one's own on the command line: explored, replayed, and never started because a file says so."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

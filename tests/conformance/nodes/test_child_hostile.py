@@ -1,7 +1,5 @@
 """Programs that do not speak the node protocol, or do not keep their word: one clear line each, and never a wait without end."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

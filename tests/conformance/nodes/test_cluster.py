@@ -1,7 +1,5 @@
 """Clusters of nodes: their networks, and what is told of them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """go.etcd.io/raft, unmodified, explored: as big as the reference, planted bugs are found, and the one that it has."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

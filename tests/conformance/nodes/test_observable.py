@@ -1,7 +1,5 @@
 """`kubeproof compare --observable`: any node beside the reference, by its messages and its public state."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

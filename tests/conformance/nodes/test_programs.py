@@ -1,7 +1,5 @@
 """The nodes of tikv's raft and hashicorp/raft. Their tests are skipped until `kubeproof adapters` has built them."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

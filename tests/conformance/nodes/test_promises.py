@@ -1,7 +1,5 @@
 """Each property of nodes: something that breaks it, and something beside it that does not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Node protocol v1: its schema, the conversation in its documentation, and what is really said."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """PySyncObj as released: its documented bugs are found where they are, and nothing where they are mended."""
 
-from __future__ import annotations
-
 import socket
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ways of PySyncObj taken again from scratch, handed over and over TCP: they come to the same, or it is told what does not."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

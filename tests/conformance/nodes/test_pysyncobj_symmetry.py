@@ -1,7 +1,5 @@
 """Renaming nodes of PySyncObj: it commutes with every step, and a search that uses it finds the same with fewer states."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """raftos as released: its documented bugs and others are found, and what it does well is not complained of."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

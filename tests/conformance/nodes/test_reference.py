@@ -1,7 +1,5 @@
 """impl/raft as a node like others: as big as it is by its own model, and in words that can be read back."""
 
-from __future__ import annotations
-
 import json
 
 import msgspec

@@ -1,7 +1,5 @@
 """An allocator may give out its values in another order, but must not repeat, lose, change or mix them up."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """What a campaign concludes from its runs. A script takes the place of the harness, so that rare outcomes happen at will."""
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """`kubeproof operator --spec` on single records. The tutorial docs/designs.md runs whole campaigns."""
 
-from __future__ import annotations
-
 import json
 import pickle
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubeproof operator --spec` on the tutorial's program, with planted bugs against goals, watches and live reads."""
 
-from __future__ import annotations
-
 import sys
 
 import pytest

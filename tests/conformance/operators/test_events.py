@@ -1,7 +1,5 @@
 """Everyday events are derived from a plan, each reveals a planted bug, and a design that differs is only noted."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

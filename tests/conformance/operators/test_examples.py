@@ -1,7 +1,5 @@
 """Each operator that the manual calls right passes a default run. The manual's own commands select a few tests, to be short."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """An operator that does not work without a fault is told from one that only needs a moment."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any

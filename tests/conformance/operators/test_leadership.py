@@ -1,7 +1,5 @@
 """An operator that is cut off from its Lease must stop writing before that expires."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Whole campaigns with a real process: each planted bug is found, and the operator without it holds."""
 
-from __future__ import annotations
-
 import json
 import os
 import pickle

@@ -1,7 +1,5 @@
 """The oracles on histories that are written by hand: what differs by itself raises no alarm, and masks hide nothing else."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Plans: what is read, the line and field of each mistake, `--accept`, and the first plan of a kubebuilder project."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`kubeproof prove` and `kubeproof spec`: one result for each property or mutant, and a clear line for what cannot be done."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The result of a shipped specification says what it covers and assumes, and then what a user can observe."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """A property that needs a hypothesis which a release can break is marked as no guarantee, wherever it is shown."""
 
-from __future__ import annotations
-
 import json
 import re
 

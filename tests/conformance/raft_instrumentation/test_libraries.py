@@ -1,7 +1,5 @@
 """The recorders around published Raft libraries, in fault runs. Their seeds fix the faults, but not every choice of a library."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Callable

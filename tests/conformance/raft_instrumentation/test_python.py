@@ -1,7 +1,5 @@
 """The recorder for Python, in the loop of an application around the reference's RawNode."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A scripted API server on loopback. It has pods, and no objects of other resources."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from collections.abc import Callable, Iterable, Iterator

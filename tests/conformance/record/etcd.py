@@ -4,8 +4,6 @@ Under faults, Debian's 3.4 loses and repeats events (etcd#15271, etcd#17529, etc
 whether a run shows that. So the tests that it could fail take the release that tools/etcd pins, in which these bugs are fixed.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -5,8 +5,6 @@ progress notifications. These requests are interleaved with the key-value worklo
 generator.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.conformance.record.etcd.differential import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.record.etcd.traffic import END, MethodAndRequest, OddTraffic

@@ -1,7 +1,5 @@
 """The moments that a user's faults get, and how the snapshots of a running etcd are noticed."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

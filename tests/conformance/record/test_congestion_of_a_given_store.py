@@ -1,7 +1,5 @@
 """The congested watcher on a store that confirms watches in another order than that of their requests."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import nullcontext
 from itertools import count

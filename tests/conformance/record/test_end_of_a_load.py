@@ -1,7 +1,5 @@
 """A recording ends when all lasting watches have the same changes, although a lease may expire at any moment."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from itertools import permutations
 from queue import Empty, SimpleQueue

@@ -3,8 +3,6 @@
 KUBEPROOF_ETCD and KUBEPROOF_ETCDUTL name other binaries than the installed ones.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -4,8 +4,6 @@ So is what watches are told meanwhile. KUBEPROOF_ETCD names another binary than 
 KUBEPROOF_ETCD_OPERATIONS another number of requests (the slow tier: 100000).
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

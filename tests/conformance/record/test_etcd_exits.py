@@ -1,7 +1,5 @@
 """A member that exits during `record etcd`: whose fault that is, what is quoted, and where its log is."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """What `record etcd --format etcd-answers` sends, without a server: nothing unnamed, and nothing that is known to crash one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import msgspec

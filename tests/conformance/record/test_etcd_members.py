@@ -1,7 +1,5 @@
 """Requests about members, alarms and leadership on a running server and on impl/etcd: both refuse for the same reasons."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

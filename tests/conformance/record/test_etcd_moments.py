@@ -1,7 +1,5 @@
 """The aimed faults of `record etcd`: each moment is tried, and is counted only if a fault has hit it."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections import Counter

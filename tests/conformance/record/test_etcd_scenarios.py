@@ -1,7 +1,5 @@
 """The findings of findings on a running server: they show where they are said to, and impl/store does the same."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

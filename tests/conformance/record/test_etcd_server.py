@@ -1,7 +1,5 @@
 """Processes of a real etcd are started, killed, paused and always removed; its client tells errors from no answer."""
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -1,7 +1,5 @@
 """A recording ends after Ctrl-C, at whichever moment that comes."""
 
-from __future__ import annotations
-
 import gc
 import signal
 import subprocess

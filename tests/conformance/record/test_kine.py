@@ -1,7 +1,5 @@
 """A recording of kine, as docs/client-histories.md describes it."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 import subprocess

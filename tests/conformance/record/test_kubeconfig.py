@@ -1,7 +1,5 @@
 """Kubeconfigs mean what they mean to kubectl."""
 
-from __future__ import annotations
-
 import json
 import os
 import pty

@@ -3,8 +3,6 @@
 test_etcd_moments.py has the clean run, in which a correct etcd survives its kills.
 """
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Files of recordings: an earlier one stays until the new one has a line, and pipes and standard output work as files do."""
 
-from __future__ import annotations
-
 import errno
 import os
 import subprocess

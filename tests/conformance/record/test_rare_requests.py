@@ -1,7 +1,5 @@
 """The rare requests of `record etcd`: they are sent, a correct response passes, and the symptom of each bug is reported."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

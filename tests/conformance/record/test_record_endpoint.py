@@ -1,7 +1,5 @@
 """`kubeproof record etcd --endpoint`: two recordings of one running store at the same time."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import signal

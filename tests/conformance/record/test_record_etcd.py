@@ -1,7 +1,5 @@
 """`kubeproof record etcd`: answers that `check` judges, Runs of clusters under faults, and nothing left however it ends."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

@@ -1,7 +1,5 @@
 """`kubeproof record kubernetes-answers` against the reference's own server."""
 
-from __future__ import annotations
-
 import json
 import signal
 import socket

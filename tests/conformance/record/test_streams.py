@@ -1,7 +1,5 @@
 """`kubeproof record kubernetes` against a server that fails, and what `kubeproof check` makes of the recording."""
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ with an exploration or a random run, including its *history* (ghost) variables, 
 evaluated in every state. If one is false, the proof or the refinement mapping is wrong.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

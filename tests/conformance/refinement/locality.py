@@ -5,8 +5,6 @@ stays true while others act: its own tuples are changed by its own actions only,
 checked by walking the formulas, and updates by small proofs with Z3.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from collections.abc import Set as AbstractSet
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Collects the steps that tests of refinement mappings check."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kubeproof.conformance.explore.explorer import Broken, Exploration

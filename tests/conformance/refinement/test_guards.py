@@ -1,7 +1,5 @@
 """A guard is reached in a state in which it alone stops a step."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """The invariants that are proven hold where the code comes; wrong ones, and wrong maps, are found out there."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """What is known of tuples, and what of it a step can do without."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

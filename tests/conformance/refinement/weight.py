@@ -1,7 +1,5 @@
 """Planted bugs: what shows them, and nothing else does."""
 
-from __future__ import annotations
-
 from collections.abc import Set
 
 from kubeproof.conformance.explore.system import Model, Transition

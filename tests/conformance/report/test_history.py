@@ -1,7 +1,5 @@
 """Messages and phases of Runs, and the formats in which they are shown."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

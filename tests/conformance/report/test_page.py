@@ -1,7 +1,5 @@
 """The HTML page in a browser: it opens, steps and filters, without errors, and text stays text."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Lines of YAML are found by their paths, and quoted without what is confidential."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

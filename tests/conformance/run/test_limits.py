@@ -1,7 +1,5 @@
 """The limits of a run, and the processors and the memory that a container leaves to it."""
 
-from __future__ import annotations
-
 import os
 import pickle
 from pathlib import Path

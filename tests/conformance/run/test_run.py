@@ -1,7 +1,5 @@
 """The Run: written canonically, read strictly, both as a stream."""
 
-from __future__ import annotations
-
 import io
 import tracemalloc
 from collections.abc import Iterator

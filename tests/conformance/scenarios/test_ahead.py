@@ -1,7 +1,5 @@
 """Subjects that are judged by workers: the order, exceptions and killed workers are those of one process."""
 
-from __future__ import annotations
-
 import os
 import signal
 import time

@@ -1,7 +1,5 @@
 """go.etcd.io/raft and the reference: equal in all states that the reference reaches, and a bug in the reference is seen."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A result says what was checked, and within which bounds. It holds only if something could have failed."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

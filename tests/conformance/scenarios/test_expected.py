@@ -1,7 +1,5 @@
 """An outcome that a scenario file does not expect is visible to people, to programs and in the exit code."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An unexpected violation in `verify --shipped` leads to the file of impl/ that has the mistake."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`--node` with a scenario file: what users write in their own file counts, what ships is about our implementation."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

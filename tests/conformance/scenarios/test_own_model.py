@@ -1,7 +1,5 @@
 """Models in the user's own Python files: explored like those that ship, and a mistake in one is named with its line."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

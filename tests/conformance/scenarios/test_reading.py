@@ -1,7 +1,5 @@
 """Scenario files: what people write is read as they mean it, or rejected with the field and its line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A way through the state space becomes a Run whose header leads along the same way."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from io import BytesIO

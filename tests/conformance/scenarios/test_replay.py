@@ -1,7 +1,5 @@
 """`kubeproof replay`: what was recorded happens again, what was changed is found at its line, and nothing else is taken."""
 
-from __future__ import annotations
-
 import csv
 import gzip
 import json

@@ -1,7 +1,5 @@
 """Scenarios: what ships comes out as expected, and what cannot be explored is refused with one clear line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

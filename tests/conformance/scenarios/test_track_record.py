@@ -1,7 +1,5 @@
 """`kubeproof bugs`: what ships is found with a silent control, and a row that proves nothing is said to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubeproof verify --shipped` notices when the reference disagrees with a recording of a real component."""
 
-from __future__ import annotations
-
 import gzip
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Configurations and plugins of users, as files."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

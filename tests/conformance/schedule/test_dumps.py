@@ -1,7 +1,5 @@
 """`kubeproof schedule` on objects as an API server returns them: each counts, or is named in the result."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

@@ -1,7 +1,5 @@
 """The command of docs/manifests.md saves a real kube-apiserver; pods are then admitted here as that server admits them."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

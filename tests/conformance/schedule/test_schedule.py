@@ -1,7 +1,5 @@
 """`kubeproof schedule`: what it reads, and what it answers."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

@@ -1,7 +1,5 @@
 """A whole cluster in this process: the control plane, its nodes and a user, with a clock that the test sets."""
 
-from __future__ import annotations
-
 import json
 from io import BytesIO
 from random import Random

@@ -3,8 +3,6 @@
 No watch shows this pod. Usage: ending_server.py FOLDER PORT [ends]
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import pickle

@@ -1,7 +1,5 @@
 """Webhooks on loopback, which are functions of a test."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import threading

@@ -1,7 +1,5 @@
 """Starts the unmodified components of Kubernetes, where they are installed."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Iterator

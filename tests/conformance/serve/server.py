@@ -1,7 +1,5 @@
 """`kubeproof serve` as a program of its own, with a client."""
 
-from __future__ import annotations
-
 import json
 import ssl
 import subprocess

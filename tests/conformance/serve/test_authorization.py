@@ -1,7 +1,5 @@
 """`kubeproof serve --authorization`, and the warnings in the server's log."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 from pathlib import Path

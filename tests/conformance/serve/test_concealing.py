@@ -1,7 +1,5 @@
 """The Run of `kubeproof serve --out` has no confidential values, and is still checked."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

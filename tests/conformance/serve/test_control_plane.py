@@ -1,7 +1,5 @@
 """What users of `kubectl` see of a cluster, without kubectl and HTTP."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`kubeproof serve` keeps Secrets and tokens from other users, and accepts only its own tokens."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubeproof serve --etcd` with clients over gRPC, and with etcdctl where it is installed."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """etcd's gRPC services on a member that the test controls."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any

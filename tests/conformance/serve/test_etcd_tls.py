@@ -1,7 +1,5 @@
 """`kubeproof serve --etcd` with TLS. No test listens on another address than loopback."""
 
-from __future__ import annotations
-
 import subprocess
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What clients may send over HTTPS, and what they get."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from http.client import HTTPSConnection

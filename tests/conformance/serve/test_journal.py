@@ -1,7 +1,5 @@
 """`kubeproof serve --data`: whatever a server that is killed leaves on disk, the next one has all that was answered."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Everyday commands of kubectl against a cluster of `kubeproof serve`, with what they print."""
 
-from __future__ import annotations
-
 import doctest
 import os
 import shlex

@@ -1,7 +1,5 @@
 """`kubeproof serve --masters`: a cluster in real time, with an address for each master."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubeproof serve` as a program: how it begins and ends, and what it does with input that it cannot use."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

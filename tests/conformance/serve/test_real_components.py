@@ -1,7 +1,5 @@
 """The unmodified components of Kubernetes in place of those of the reference."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import ExitStack
 from http.client import HTTPSConnection

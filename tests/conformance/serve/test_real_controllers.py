@@ -3,8 +3,6 @@
 Each scenario has a namespace and some steps. After each step, everything comes to rest.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

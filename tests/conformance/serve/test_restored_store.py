@@ -1,7 +1,5 @@
 """After a restore, a real ReplicaSet controller waits for a write of its own that is gone."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

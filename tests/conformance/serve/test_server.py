@@ -1,7 +1,5 @@
 """`kubeproof serve` over HTTPS."""
 
-from __future__ import annotations
-
 import http.client
 import socket
 import threading

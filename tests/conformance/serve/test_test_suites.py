@@ -1,7 +1,5 @@
 """A cluster for a command or a test: manifests, exit codes, signals, logs and exec."""
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

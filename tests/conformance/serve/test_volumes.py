@@ -1,7 +1,5 @@
 """Claims get disks in the zone of their pod, which are attached, enlarged and deleted."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.cloud.provisioner import DRIVER, ZONE

@@ -1,7 +1,5 @@
 """Watches and late answers, as an ASGI server passes them on."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

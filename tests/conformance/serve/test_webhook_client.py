@@ -1,7 +1,5 @@
 """The client of webhooks. Its resolver and its connector are replaced: it never connects to anything but the mock."""
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64encode
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """`kubeproof serve` with webhooks on loopback, and the Run that it records."""
 
-from __future__ import annotations
-
 import json
 import threading
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Explored steps of etcd's store, leases, watches and backups are steps of their specifications; those of bugs are not."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from functools import cache

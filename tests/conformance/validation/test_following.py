@@ -1,7 +1,5 @@
 """The follower, which keeps only what guards read, enables the same steps as the evaluator of whole states."""
 
-from __future__ import annotations
-
 from itertools import product
 from random import Random
 

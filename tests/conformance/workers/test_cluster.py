@@ -1,7 +1,5 @@
 """Work on a ray cluster has the results of local work. Without the extra `scale` only its absence is tested."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Tasks that are done by worker processes: results, exceptions, and killed workers."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

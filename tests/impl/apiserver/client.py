@@ -1,7 +1,5 @@
 """A client of an API server that answers at once."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from copy import copy

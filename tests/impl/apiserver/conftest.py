@@ -1,7 +1,5 @@
 """The fixture for tests that also run on a real kube-apiserver, which is their oracle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack
 from functools import partial

@@ -1,7 +1,5 @@
 """Several API servers on one store, which see its changes when the test lets them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from random import Random

@@ -1,7 +1,5 @@
 """What policies need of CEL, the functions that are new in Kubernetes 1.35, and expressions that would never end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

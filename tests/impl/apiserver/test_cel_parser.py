@@ -1,7 +1,5 @@
 """The syntax of CEL. cel-expr-python 0.1.4 gives the same trees and places of errors, except where cel-go is named."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Conversion webhooks. The expected values are those of kube-apiserver with the same webhook."""
 
-from __future__ import annotations
-
 import msgspec
 import pytest
 

@@ -1,7 +1,5 @@
 """Kinds that users add: their definition, their objects, and the end of both."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

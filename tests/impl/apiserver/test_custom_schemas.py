@@ -1,7 +1,5 @@
 """Schemas of CustomResourceDefinitions say which fields there are: they must be structural."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Custom objects against their schemas. The causes are those of kube-apiserver."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

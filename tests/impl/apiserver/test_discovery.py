@@ -1,7 +1,5 @@
 """Documents about kinds: discovery and OpenAPI."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

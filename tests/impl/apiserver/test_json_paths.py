@@ -1,7 +1,5 @@
 """The paths of printer columns, as kube-apiserver follows them."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Gets and lists, beyond what recorded answers of the real server show."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver.storage import ContinueToken

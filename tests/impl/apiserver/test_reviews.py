@@ -1,7 +1,5 @@
 """Reviews: who is asking, and what may users do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Rules of custom resources in CEL. The tests that take `send` also run on a real kube-apiserver, which is their oracle."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from random import Random

@@ -1,7 +1,5 @@
 """The times of schedules, against examples and against a look at every minute."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from random import Random
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Label and field selectors as texts."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver.selectors import InvalidSelector, parse_fields, parse_labels

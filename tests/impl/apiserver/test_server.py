@@ -1,7 +1,5 @@
 """Addresses, methods and namespaces."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import MAPS, Client, names

@@ -1,7 +1,5 @@
 """The storage interface on etcd, beyond what recorded answers of the real one show."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

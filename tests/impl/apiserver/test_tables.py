@@ -1,7 +1,5 @@
 """Cells of tables, from the rules of kubectl's printers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

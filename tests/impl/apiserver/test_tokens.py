@@ -1,7 +1,5 @@
 """Tokens of service accounts: who they stand for, and when they end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

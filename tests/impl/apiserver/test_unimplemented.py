@@ -1,7 +1,5 @@
 """The warnings about what is stored but not acted on."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Responses to unusual requests. Each expected value is that of kube-apiserver."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

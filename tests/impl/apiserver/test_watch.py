@@ -1,7 +1,5 @@
 """Watches: what they begin with, what selectors hide, and what happens when changes are forgotten."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import MAPS, NOW, Client, events

@@ -1,7 +1,5 @@
 """The watch cache: what a server shows that has not seen everything yet."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import product
 from random import Random

@@ -1,7 +1,5 @@
 """Creations, updates and deletions, beyond what recorded answers of the real server show."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 from typing import Any

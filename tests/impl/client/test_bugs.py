@@ -1,7 +1,5 @@
 """The view of a client never goes back in time. Each documented bug breaks this, when the next server is behind."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver import watch

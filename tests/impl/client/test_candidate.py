@@ -1,7 +1,5 @@
 """Candidates compete for a Lease in an API server: one leads, the next one takes over when the Lease has expired."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 

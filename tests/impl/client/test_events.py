@@ -1,7 +1,5 @@
 """Events that are written once, and again as a series."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

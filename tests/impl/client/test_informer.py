@@ -1,7 +1,5 @@
 """An informer sees every change once, goes on where its watch has ended, and begins again only when changes are forgotten."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver import watch

@@ -1,7 +1,5 @@
 """A ControllerManager runs steps for each change and after failures, and never on a view that lacks their own writes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Indexes follow every change, and hold only what is there."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

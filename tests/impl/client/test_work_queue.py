@@ -1,7 +1,5 @@
 """Each key once, in order, at its time; failures wait longer each time."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.client.work_queue import DELAY_MAX_S, Retries, WorkQueue

@@ -1,7 +1,5 @@
 """Unusual cases, with the results that the source of k8s.io/cloud-provider v0.34.3 has for them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.cloud.addresses import PROVIDED

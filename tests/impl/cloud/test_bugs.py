@@ -1,7 +1,5 @@
 """Each bug breaks a promise that is kept without it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """The loops between a cloud and a cluster."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

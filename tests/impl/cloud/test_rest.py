@@ -1,7 +1,5 @@
 """Whatever happens: in the end the cloud has what services, nodes and their specifications ask for."""
 
-from __future__ import annotations
-
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 

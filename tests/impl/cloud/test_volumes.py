@@ -1,7 +1,5 @@
 """The disk of a volume follows the pods that need it, and is at one node at a time."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

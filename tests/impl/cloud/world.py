@@ -1,7 +1,5 @@
 """A cluster without kubelets beside a cloud. Time passes only when nothing is left to do."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Every environment fault happens and ends; an operator leaves a cluster that works."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

@@ -1,7 +1,5 @@
 """What a member keeps, sends and answers when: writes, crashes, pauses, reads."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.cluster.cluster import Cluster

@@ -1,7 +1,5 @@
 """Small clusters in which a documented bug shows that needs a rare situation. Without the bug nothing is wrong."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Processes stop, stand still and go on; connections break as a whole; clocks differ."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.control_plane.machine import KEEPALIVE_MS, RESET_MS, STALL_MS

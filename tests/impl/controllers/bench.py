@@ -1,7 +1,5 @@
 """Controllers beside an API server, with nodes that play the pods. Time passes only when nothing is left to do."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Iterable
 from typing import Any

@@ -1,7 +1,5 @@
 """Nodes with their Leases and pods, and the controllers that look after them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.client.times import micro_timestamp

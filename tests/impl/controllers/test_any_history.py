@@ -1,7 +1,5 @@
 """Whatever happens, and whenever the controllers crash, services and owners come to the state that the objects ask for."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

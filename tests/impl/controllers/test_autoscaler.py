@@ -1,7 +1,5 @@
 """HorizontalPodAutoscaler: how many replicas a usage leads to, and how fast."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Each documented bug of the controllers breaks a promise, which holds without it. Most need a view that is late."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import partial

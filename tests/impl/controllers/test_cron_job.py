@@ -1,7 +1,5 @@
 """CronJob: when its Jobs are created, and when they are deleted. The time of a bench begins at 08:00 UTC."""
 
-from __future__ import annotations
-
 from typing import Any
 from zoneinfo import ZoneInfo
 

@@ -1,7 +1,5 @@
 """DaemonSet: on which nodes its pods are, and how they are replaced."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What controllers do when an object changes under their request, or it fails. Each test names the function of Kubernetes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

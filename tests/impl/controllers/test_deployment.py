@@ -1,7 +1,5 @@
 """Deployment: how it rolls, scales, pauses and returns to old templates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

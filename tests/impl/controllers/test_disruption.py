@@ -1,7 +1,5 @@
 """PodDisruptionBudget: how many evictions it allows."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Slices have the endpoints of a service, in groups of equal ports and limited size."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The Endpoints of a Service without a selector are copied into slices."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers.endpoint_slice_mirroring import ENDPOINT_SLICE_MIRRORING

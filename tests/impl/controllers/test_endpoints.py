@@ -1,7 +1,5 @@
 """The Endpoints of a Service have the addresses of its pods."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers.endpoints import ENDPOINTS_OF_SERVICES

@@ -1,7 +1,5 @@
 """The Events that `kubectl describe` shows for workloads and claims."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver.messages import Response

@@ -1,7 +1,5 @@
 """Objects go with their owners, and owners wait for those that block them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

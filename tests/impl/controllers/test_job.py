@@ -1,7 +1,5 @@
 """Job: when it creates pods, how it counts them, and how it ends."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

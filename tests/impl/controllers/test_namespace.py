@@ -1,7 +1,5 @@
 """A deleted namespace is emptied, and then finalized."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The conditions of a node become taints, and its labels get their former names."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.client.view import Key

@@ -1,7 +1,5 @@
 """Each node gets a range of addresses of its own."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers import DEFAULT

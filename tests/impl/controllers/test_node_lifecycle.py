@@ -1,7 +1,5 @@
 """Nodes that become unreachable, and the taints that they get."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers import DEFAULT

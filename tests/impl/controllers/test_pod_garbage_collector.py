@@ -1,7 +1,5 @@
 """Pods that no kubelet will remove are deleted by force."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers import DEFAULT

@@ -1,7 +1,5 @@
 """The controllers of workloads send the requests of Kubernetes 1.34, flaws included. Each test names the upstream function."""
 
-from __future__ import annotations
-
 from zoneinfo import ZoneInfo
 
 import pytest

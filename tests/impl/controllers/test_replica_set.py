@@ -1,7 +1,5 @@
 """ReplicaSet: how many pods there are, which ones go first, and whom they belong to."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The status of quotas shows what is used, after whatever happened."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """StatefulSet: the order in which its pods come, go and change, and what becomes of their volumes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

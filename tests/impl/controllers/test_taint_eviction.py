@@ -1,7 +1,5 @@
 """Pods are evicted for the taints that they do not tolerate, or not for longer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Hashes of templates are those of Kubernetes 1.36, computed with k8s.io/apimachinery (pkg/util/dump, pkg/util/rand)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The Secrets of service accounts are filled, and deleted with their account."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 
 import pytest

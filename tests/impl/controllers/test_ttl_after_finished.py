@@ -1,7 +1,5 @@
 """A finished Job is deleted after its time to live."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.controllers.job import JOB

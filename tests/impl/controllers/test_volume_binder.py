@@ -1,7 +1,5 @@
 """Claims get the volume that fits best, and keep it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

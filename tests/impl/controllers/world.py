@@ -1,7 +1,5 @@
 """Controllers and an API server. A test makes the time pass, and sees what each controller has written."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import Any
 

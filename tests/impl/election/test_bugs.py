@@ -1,7 +1,5 @@
 """Each bug, off and on, in the situation where it matters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a candidate does, one behaviour at a time (client-go, tools/leaderelection)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

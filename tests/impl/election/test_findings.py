@@ -1,7 +1,5 @@
 """How two come to act as leader at once: with client-go as it is, by clocks and pauses, and what prevents it."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

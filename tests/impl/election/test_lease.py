@@ -1,7 +1,5 @@
 """The Lease is a compare-and-swap register; a fence refuses the tokens of former leaders."""
 
-from __future__ import annotations
-
 from kubeproof.impl.election import (
     NO_LEASE,
     Answer,

@@ -1,7 +1,5 @@
 """Settings that make no sense are refused, as NewLeaderElector does; unsafe ones only on demand."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

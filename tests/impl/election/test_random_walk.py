@@ -1,7 +1,5 @@
 """Three candidates at random, on exact clocks: with valid timing and mended releases at most one ever acts as leader."""
 
-from __future__ import annotations
-
 import random
 from collections import Counter
 from collections.abc import Iterator

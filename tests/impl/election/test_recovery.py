@@ -1,7 +1,5 @@
 """Recovery and the write gate of client-go v0.38: what its own tests (leaderelection_recovery_test.go) ask for, as steps."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A few electors, the Lease they run for, and what is in flight between them: driven by hand, or by a simple autopilot."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.impl.election import (

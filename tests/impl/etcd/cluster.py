@@ -1,7 +1,5 @@
 """A cluster whose messages arrive at once, unless somebody keeps them: for tests that say what happens step by step."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

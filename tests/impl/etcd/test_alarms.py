@@ -1,7 +1,5 @@
 """NOSPACE and CORRUPT: who raises them, and what is refused then."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.alarms import KV_OVERHEAD, Space, cost

@@ -1,7 +1,5 @@
 """Servers over a log without Raft: what a server asks of consensus is all that it needs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.impl.etcd.errors import ErrMemberNotFound

@@ -1,7 +1,5 @@
 """A restored server answers as etcd does; the cluster is a new one; what cannot be restored is refused with the words of etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -1,7 +1,5 @@
 """Each switch of a server shows, and nothing shows without it. (Those of leases are in test_leases.py.)"""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """HashKV gives the responses of real servers: 3.4.23, 3.5.37 and 3.6.18 have sent these hashes."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.hashes import REMEMBERED_MAX

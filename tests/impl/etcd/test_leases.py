@@ -1,7 +1,5 @@
 """Leases behind consensus: what a leader may do in which order, and what each bug does instead."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.bugs import Bugs

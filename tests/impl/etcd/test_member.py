@@ -1,7 +1,5 @@
 """A member alone and with others: what a crash leaves at each step, snapshots, and its state as one value."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st

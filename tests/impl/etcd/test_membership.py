@@ -1,7 +1,5 @@
 """Members come and go: what is refused, where, and what comes of it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.errors import (

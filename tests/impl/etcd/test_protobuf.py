@@ -1,7 +1,5 @@
 """Messages as etcd's clients write them: the bytes follow from the numbers in rpc.proto and kv.proto."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 import pytest

@@ -1,7 +1,5 @@
 """What clients of a cluster are told."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.errors import (

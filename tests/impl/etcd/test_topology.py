@@ -1,7 +1,5 @@
 """What a cluster is after its hosts have failed."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.etcd.topology import Topology, external, stacked

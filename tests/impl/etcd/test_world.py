@@ -1,7 +1,5 @@
 """Clusters under crashes at any step, partitions, losses and pauses: equal in the end, with all that was acknowledged."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

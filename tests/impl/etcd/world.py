@@ -4,8 +4,6 @@ What a client was told is kept, and compared in the end: nothing that was acknow
 client could know, and all members are equal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

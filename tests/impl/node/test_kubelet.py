@@ -1,7 +1,5 @@
 """Kubelets beside an API server: what it shows of their nodes and pods, and what runs although it does not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

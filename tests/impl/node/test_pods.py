@@ -1,7 +1,5 @@
 """What becomes of the containers of a pod, without an API server."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """Whatever happens to kubelets: in the end those containers run that the API server shows, and no others."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

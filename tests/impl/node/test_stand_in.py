@@ -1,7 +1,5 @@
 """How the containers of real workloads appear to behave."""
 
-from __future__ import annotations
-
 import subprocess
 from math import inf
 from typing import Any

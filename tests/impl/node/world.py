@@ -1,7 +1,5 @@
 """Machines beside an API server, without controllers and scheduler. Time passes only when nothing is left to do."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any

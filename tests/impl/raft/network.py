@@ -29,8 +29,6 @@ timeout is one tick, so one tick of a leader is one round of heartbeats. A test 
 `async_storage_writes` and runs with both ways of writing.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Sequence
 from contextlib import suppress

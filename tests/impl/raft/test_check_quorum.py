@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go; Raft thesis sections 4.2.3 and 6.2).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import ConfState, Message, MessageType, StateType

@@ -1,7 +1,5 @@
 """Membership arithmetic and the wire format of conf changes (behaviours of etcd-io/raft's confchange and raftpb tests)."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

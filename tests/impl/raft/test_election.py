@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pytest

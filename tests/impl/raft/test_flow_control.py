@@ -2,8 +2,6 @@
 from clients (behaviours of etcd-io/raft's raft_test.go and raft_flow_control_test.go).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Learners: members that get the log and do not decide (behaviours of etcd-io/raft's raft_test.go; Raft thesis section 4.2.1)."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import ConfState, Message, MessageType, Snapshot, StateType

@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's log_test.go).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import ConfState, Entry, MemoryStorage, Snapshot

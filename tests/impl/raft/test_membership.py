@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go and rawnode_test.go; Raft thesis chapter 4).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What the Raft paper promises, section by section (5.1 to 5.4.2; behaviours of etcd-io/raft's raft_paper_test.go)."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 

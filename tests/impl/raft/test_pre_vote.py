@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go; Raft thesis section 9.6).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import HardState, MessageType, StateType

@@ -1,7 +1,5 @@
 """Quorum arithmetic against a second computation of each result, straight from its definition."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import product
 

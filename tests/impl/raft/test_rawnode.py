@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's rawnode_test.go and node_test.go; sizes and pages are in test_ready_pages.py).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import (

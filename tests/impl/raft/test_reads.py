@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go and node_test.go; Raft thesis section 6.4).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's rawnode_test.go and node_test.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go and raft_snap_test.go; Raft paper section 7).
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import ConfState, Entry, HardState, Message, MessageType, Snapshot, StateType

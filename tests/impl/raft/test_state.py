@@ -1,7 +1,5 @@
 """The exported state of a node: a canonical, hashable value, from which a node that does the same ever after can be made."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from random import Random

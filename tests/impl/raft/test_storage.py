@@ -1,7 +1,5 @@
 """The storage in memory: its log behind the last compaction, and its snapshots (behaviours of etcd-io/raft's storage_test.go)."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.raft import ConfState, Entry, HardState, MemoryStorage, Snapshot

@@ -1,7 +1,5 @@
 """Progress, windows of unacknowledged appends and the tracker (behaviours of etcd-io/raft's tracker tests)."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

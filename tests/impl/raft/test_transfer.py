@@ -2,8 +2,6 @@
 (behaviours of etcd-io/raft's raft_test.go; Raft thesis section 3.10).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -3,8 +3,6 @@
 `r` has the methods of random.Random. A test gets it from hypothesis, which can then make a cluster smaller.
 """
 
-from __future__ import annotations
-
 ZONE, HOSTNAME = "topology.kubernetes.io/zone", "kubernetes.io/hostname"
 NODES = ("n1", "n2", "n3", "n4")
 NAMESPACES = {"default": {"team": "a"}, "other": {"team": "b"}, "bare": {}}

@@ -1,7 +1,5 @@
 """Nodes and pods for tests, with room for two pods on a node."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
 

@@ -1,7 +1,5 @@
 """Filters and scores are those of the naive scheduler, which shares no code with them."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Each documented bug of the scheduler breaks a promise, which holds without it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

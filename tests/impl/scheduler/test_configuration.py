@@ -1,7 +1,5 @@
 """Configurations as people write them for kube-scheduler."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,8 +1,6 @@
 # ruff: noqa: ARG002 (the framework decides what plugins get)
 """The scheduling cycle: which nodes are looked at, and what is decided in the end."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.scheduler.framework import Code, NodeInfo, ObjectInfo, Plugin, PodInfo, Profile, Snapshot, Status, schedule

@@ -1,7 +1,5 @@
 """Pods that need a feature of the kubelet go to nodes that declare it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Decisions are the same whether results for nodes and sums over them were kept or are computed anew."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The events that the scheduler writes about pods."""
 
-from __future__ import annotations
-
 from itertools import islice
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each bug of a released plugin shows in a decision, and without the bug the decision is right."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """Whom DefaultPreemption evicts, and where."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.scheduler.framework import Profile, Setting

@@ -1,7 +1,5 @@
 """The queue alone: the test decides what plugins would."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.scheduler.framework import Change, PodInfo

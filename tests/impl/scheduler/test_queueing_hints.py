@@ -1,7 +1,5 @@
 """Changes that make a rejected pod worth retrying, as the plugin sees it that has rejected the pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.scheduler.changes import may_help

@@ -1,7 +1,5 @@
 """How nodes are scored by their resources."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.scheduler.framework import Profile, Setting

@@ -1,7 +1,5 @@
 """The scheduler between watches and the API server."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

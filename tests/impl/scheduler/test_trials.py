@@ -1,7 +1,5 @@
 """Preemption changes what plugins have prepared. It becomes what they would prepare for the changed cluster."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """A scheduler and an API server between which everything is late or lost whenever a test says so."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.impl.apiserver.bugs import AS_RELEASED as SERVER_BUGS

@@ -1,7 +1,5 @@
 """What is durable when: exactly what a completed sync covers, and after a crash a prefix of the rest."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What networks promise: order, loss, duplication, delay, cuts; and the held network of scripts."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The simulated clock and its queue, and the streams of random choices."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.sim.streams import Stream

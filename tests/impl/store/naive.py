@@ -3,8 +3,6 @@
 It does what etcd's documentation promises: no key changes twice in a revision, unknown sort options are refused.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.impl.store import errors

@@ -1,7 +1,5 @@
 """The store and a naive one are asked the same, at random; every answer is the same, also after restarts."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule

@@ -1,7 +1,5 @@
 """Each switch shows, and nothing shows without it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Compaction: what is forgotten at once, what is removed in batches, and what stays."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.store import Options, Server, hash_kv

@@ -1,7 +1,5 @@
 """A crash at any sync point, before it and after it: what is left is a prefix of the log, and the log makes up for the rest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

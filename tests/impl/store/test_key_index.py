@@ -1,7 +1,5 @@
 """The generations of a key, by the example in etcd's own description, and against a list of all that happened."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

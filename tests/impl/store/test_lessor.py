@@ -1,7 +1,5 @@
 """Leases: granted, renewed, checkpointed, handed to another primary, expired."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.store import Backend, Lessor, Server

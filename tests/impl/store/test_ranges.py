@@ -1,7 +1,5 @@
 """What is easy to get wrong in ranges: recordings of real servers show each of these."""
 
-from __future__ import annotations
-
 from kubeproof.impl.store import KeyValue, Options, Server, Version
 from kubeproof.impl.store.errors import ErrCompacted, ErrFutureRev, ErrInvalidSortOption
 from kubeproof.impl.store.requests import (

@@ -1,7 +1,5 @@
 """Sorted keys against a sorted list, with chunks so short that they split."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """A server's state is all of it: one that is made of it answers as the one that it is of, whatever bug is on."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from enum import Enum
 

@@ -1,7 +1,5 @@
 """Compares, branches, the order of checks, and what a server refuses before it looks at the store."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Watches of one server, message by message."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.store import Event, KeyValue, Options, Server, Version, WatchOptions

@@ -1,7 +1,5 @@
 """Each switch of watches breaks a promise, in a world in which nothing is broken without it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.store import Bugs, Options, Server, Version, as_released

@@ -1,7 +1,5 @@
 """Whatever happens in whatever order: watches are ordered, unique, reliable, atomic, resumable and bookmarkable."""
 
-from __future__ import annotations
-
 from hypothesis import given, settings
 from hypothesis import strategies as st
 

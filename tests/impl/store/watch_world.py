@@ -3,8 +3,6 @@
 The log is the oracle: a plain list of changes by revision. A client takes all that its streams send, and resumes behind it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any

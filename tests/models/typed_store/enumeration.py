@@ -1,7 +1,5 @@
 """Lists the moves that a run of a design can take next, by trying all of them on concrete objects. It uses no solver."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import product
 

@@ -1,7 +1,5 @@
 """The example designs of the manual, and wrong variants of them. A variant replaces some lines of its example."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

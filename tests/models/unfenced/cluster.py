@@ -13,8 +13,6 @@ Two leaders whose caches of pods differ overwrite each other's status of a workl
 events of the workload, too, for all but one of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, closing, contextmanager
 from itertools import count

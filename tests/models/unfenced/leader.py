@@ -1,7 +1,5 @@
 """One process of a real component, behind a link of its own."""
 
-from __future__ import annotations
-
 import signal
 import time
 from collections.abc import Mapping

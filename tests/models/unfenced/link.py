@@ -1,7 +1,5 @@
 """The proxy between one leader and the API server. Unlike the gate of a replay, it passes on all that a script does not hold."""
 
-from __future__ import annotations
-
 import json
 import re
 import ssl

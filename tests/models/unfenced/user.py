@@ -1,7 +1,5 @@
 """Writes objects in one namespace of a real API server, as a user or in the place of a kubelet."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from kubeproof.conformance.conform.real_replay.client import MERGE_PATCH, Client

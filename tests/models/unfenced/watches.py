@@ -1,7 +1,5 @@
 """What the watches of a real API server have reported: the events for a leader's informer, and the history of a count."""
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """What happens in each recording. A script ends only if the damage that it describes has occurred."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, is_deleted, name, uid

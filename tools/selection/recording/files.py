@@ -1,7 +1,5 @@
 """Notes the files and folders of the checkout that a process opens, lists, or hands over to another program."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -4,8 +4,6 @@ That work is not charged to the test that happens to import a module first. It h
 all tests that use these, and reach.py finds them.
 """
 
-from __future__ import annotations
-
 import importlib
 import marshal
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Compiles a module so that each of its functions first marks its slot, as in `__marks__[1234] = 1`."""
 
-from __future__ import annotations
-
 import ast
 import marshal
 import os

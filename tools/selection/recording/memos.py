@@ -3,8 +3,6 @@
 Otherwise only the first test that needs a result would seem to depend on the code that computes it.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import sys

@@ -1,7 +1,5 @@
 """The plugin of pytest that runs the cases which are due, and writes down the dependencies and the cost of each one."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Generator, Iterator
 from types import ModuleType

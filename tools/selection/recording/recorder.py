@@ -4,8 +4,6 @@ It is a file in shared memory, one for each worker of pytest. So the marks of a 
 running, even if that process is older than the test, or is killed.
 """
 
-from __future__ import annotations
-
 import builtins
 import mmap
 import os

@@ -1,7 +1,5 @@
 """Numbers for the things that a test can depend on. All processes find the same number without a list that they must share."""
 
-from __future__ import annotations
-
 from enum import StrEnum, auto
 from zlib import crc32
 

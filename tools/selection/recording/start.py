@@ -4,8 +4,6 @@ A line that running.py puts into the virtual environment imports it before any p
 of kubeproof imports it first (../copies.py), and that copy then stands for the checkout.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

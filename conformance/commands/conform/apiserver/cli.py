@@ -1,7 +1,5 @@
 """`kubeproof conform apiserver`: tests API servers with concurrent clients, enumerated races and faults."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

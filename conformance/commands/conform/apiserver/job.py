@@ -1,7 +1,5 @@
 """The job of `kubeproof conform apiserver`. The test is in conform/apiserver/."""
 
-from __future__ import annotations
-
 import secrets
 from pathlib import Path
 

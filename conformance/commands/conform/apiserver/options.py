@@ -1,7 +1,5 @@
 """The options of `kubeproof conform apiserver`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

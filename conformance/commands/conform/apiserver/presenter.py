@@ -4,8 +4,6 @@ Each violated guarantee is one problem, which cites the lines of its shrunk Run.
 a lane for each client and server. A known hazard is brief, since every run on Kubernetes has some.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.commands.conform.quotes import quote_run

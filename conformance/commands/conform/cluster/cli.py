@@ -1,7 +1,5 @@
 """`kubeproof conform cluster`: tests any implementation of Kubernetes from its kubeconfig."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The job of `kubeproof conform cluster`. The test is in conform/cluster/."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The options of `kubeproof conform cluster`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Count, Options, Positive, Seconds
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.releases import GivenRelease

@@ -1,7 +1,5 @@
 """Presents the result of `kubeproof conform cluster`: a problem for each cause, and tables of the features and the outages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.commands.conform.cluster.options import DEFAULTS

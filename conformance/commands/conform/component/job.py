@@ -3,8 +3,6 @@
 Generated plans have one job together.
 """
 
-from __future__ import annotations
-
 import os
 
 from kubeproof.conformance.commands.accepted import add_acceptance

@@ -1,7 +1,5 @@
 """The options of `kubeproof conform`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.operator.options import CampaignOptions
 from kubeproof.conformance.commands.options import Positive
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -4,8 +4,6 @@ A component is tested like an operator. Its diagnosis also has a table of the te
 the reference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.commands.operator.failures import choose_heading, name_faults

@@ -1,7 +1,5 @@
 """`kubeproof conform elector`: tests an implementation of leader election against the proven specification."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any
 

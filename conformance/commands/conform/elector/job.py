@@ -1,7 +1,5 @@
 """The job of `kubeproof conform elector`. The tests are in conform/elector/."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The options of `kubeproof conform elector`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, Positive
 
 

@@ -3,8 +3,6 @@
 Each cause is one problem, with the timeline of its best example. A hazard is brief, since every elector has some.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.commands.conform.quotes import quote_run

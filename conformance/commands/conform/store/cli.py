@@ -4,8 +4,6 @@ A store may implement etcd's API and still break Kubernetes, for example with a 
 options for the connection; the checks, one for each need, are in conform/store/.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

@@ -1,7 +1,5 @@
 """The job of `kubeproof conform store`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.accepted import add_acceptance
 from kubeproof.conformance.commands.conform.store.options import StoreOptions
 from kubeproof.conformance.commands.execution import Execution

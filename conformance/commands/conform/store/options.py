@@ -1,7 +1,5 @@
 """The options of `kubeproof conform store`."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.commands.options import Options, Positive, Seconds
 from kubeproof.conformance.run.process.fault_commands import require_valid_commands
 from kubeproof.conformance.run.results.result import InvalidInput

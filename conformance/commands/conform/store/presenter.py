@@ -4,8 +4,6 @@ A need is a behaviour of etcd on which Kubernetes relies, such as consistent pag
 The table of all needs, and the differences from etcd that do not harm Kubernetes, are notes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.record.etcd.fault_sentences import describe_aims, describe_alias, describe_snapshots

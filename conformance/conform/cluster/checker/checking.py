@@ -1,7 +1,5 @@
 """Checks one test of a whole cluster, and accounts for what it has found and what it could not check."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The state of a whole cluster while its trace is replayed: its history of writes, and the lines that these come from."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Reports a trace that ends before the cluster must have converged, with what has kept it from coming to rest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from math import inf
 

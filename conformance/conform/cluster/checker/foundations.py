@@ -25,8 +25,6 @@ Without `--whole-cluster`, logs are checked more cautiously, since they may have
   needs it is `unknown` at worst. A line is unreadable only if the field identifies the object, or tells whether it is removed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.conform.cluster.checker.results import CHECKER, Found

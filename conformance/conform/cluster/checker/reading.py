@@ -1,7 +1,5 @@
 """Checks files as a whole cluster, for `kubeproof check`: a saved Run, or a recording with the requests of its only client."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial

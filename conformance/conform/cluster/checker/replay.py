@@ -3,8 +3,6 @@
 It decides which of them belong to a failover, during which Kubernetes guarantees less (failovers.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

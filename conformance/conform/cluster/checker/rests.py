@@ -3,8 +3,6 @@
 An object that a rule rejects is not also compared, so that one cause has one finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial

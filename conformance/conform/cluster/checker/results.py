@@ -1,7 +1,5 @@
 """What one pass over the trace of a whole cluster is given, and what it collects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from typing import NamedTuple

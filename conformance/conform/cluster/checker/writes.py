@@ -3,8 +3,6 @@
 A write that a rule rejects is not also compared, so that one cause has one finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 

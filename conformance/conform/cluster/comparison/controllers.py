@@ -8,8 +8,6 @@ other writes. Three controllers are missing:
 - The check of the nodes' health reads their Leases, which no trace has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from math import inf
 from typing import NamedTuple

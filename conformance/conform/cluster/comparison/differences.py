@@ -1,7 +1,5 @@
 """Words a field in which an object differs from that of the reference, for reasons.py and reference.py."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.rules.rule import Mismatch

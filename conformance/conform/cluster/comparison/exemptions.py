@@ -15,8 +15,6 @@ PDBs that select the same pod may have a stale status, as in Kubernetes. A Servi
 given its EndpointSlice to another manager.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.conform.cluster.comparison.controllers import PUBLISHERS

@@ -8,8 +8,6 @@ After *n* faults, a ReplicaSet or a Job may have 2*n* + 1 times as many pods as 
 pods after one fault.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.conform.cluster.trace.completion import parse_version

@@ -6,8 +6,6 @@ a binding was allowed is left to the rules, and the choice of victims to preempt
 Of two waiting pods either may be bound, since a pod can pass a more important one that is in its backoff.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.conform.cluster.trace.completion import Fields

@@ -5,8 +5,6 @@ It breaks the remaining ties by the times at which pods have started, and by cha
 with the least harm is right, and so is any order among pods of one priority.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import permutations

@@ -11,8 +11,6 @@ The result names each field of a new object that only admission can explain, sin
 Tolerations, volumes, resources and the other fields that default admission plugins add are allowed without being named.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -9,8 +9,6 @@ Kubernetes.
 A controller that a quota may have refused need not try again until its workload changes, because it may be backing off.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from itertools import product
 

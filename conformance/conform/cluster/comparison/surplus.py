@@ -5,8 +5,6 @@ evicted pods go first, and then the oldest (pkg/controller/podgc/gc_controller.g
 concurrently, so an earlier one only has to be deleted by the next rest.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.conform.cluster.trace.trace import Trace

@@ -1,7 +1,5 @@
 """Runs syncs of the reference on the objects of another cluster, and on the caches that its controllers may have had."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Mapping

@@ -3,8 +3,6 @@
 Some jobs are shared. A pod on a tainted node may be deleted by its owner or by an eviction, and is rightly deleted if either may.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

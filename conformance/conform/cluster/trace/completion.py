@@ -3,8 +3,6 @@
 Rules and the reference rely on them. Whether they are served is a question for the checks of API servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

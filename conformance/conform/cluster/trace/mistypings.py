@@ -1,7 +1,5 @@
 """Collects the fields of a wrong type that a cluster serves, and tells whether a check has read one (objects/mistyped.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial

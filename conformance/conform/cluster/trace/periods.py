@@ -4,8 +4,6 @@ Each kind has a watch of its own, so an effect may be delivered before its cause
 cluster draws them from one counter.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from math import inf

@@ -1,7 +1,5 @@
 """Tells the objects of a whole cluster apart that share a uid, so that the rules can check them (objects/uids.py)."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from copy import copy

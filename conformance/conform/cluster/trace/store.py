@@ -1,7 +1,5 @@
 """The store of a cluster of which only some kinds are served or watched. A query for another kind ends its rule."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Mapping
 from copy import copy

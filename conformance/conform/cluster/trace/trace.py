@@ -20,8 +20,6 @@ this format without a flag, but cannot read it from a pipe. These are the action
 Events with other actions only describe the test, and are not checked.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """The known bugs of the disruption controller, which syncs a budget only when that changes, or a pod that it selects."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong, is_right_without
 from kubeproof.conformance.conform.known_flaws.scene import Scene

@@ -1,7 +1,5 @@
 """The known bugs by which a pod is deleted wrongly, or not in time."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses

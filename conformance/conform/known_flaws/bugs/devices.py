@@ -1,7 +1,5 @@
 """The known bugs of the ResourceClaim controller."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses, until
 from kubeproof.conformance.conform.known_flaws.queries import get_wrong
 from kubeproof.conformance.conform.known_flaws.scene import Scene

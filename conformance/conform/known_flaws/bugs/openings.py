@@ -4,8 +4,6 @@ The scheduler retries a pod only if a filter that has rejected it expects a chan
 violates the same rule, `pods_that_fit_are_bound`. The filter and the change tell a known one from a new one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -3,8 +3,6 @@
 Each makes it overlook something. It excuses a binding only if that would be right without what it overlooks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from http import HTTPStatus
 

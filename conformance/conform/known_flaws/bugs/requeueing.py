@@ -1,7 +1,5 @@
 """The known bugs by which the scheduler does not try a pending pod again, although it fits."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.bugs.openings import list_openings
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses, until
 from kubeproof.conformance.conform.known_flaws.queries import get_wrong, leaves

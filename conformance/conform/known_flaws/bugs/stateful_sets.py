@@ -1,7 +1,5 @@
 """The known bugs of the StatefulSet controller."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding, excuses, until

@@ -1,7 +1,5 @@
 """Says which watches of a replica a fault may have held back, and checks a property on a cache that the history then allows."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from math import inf
 

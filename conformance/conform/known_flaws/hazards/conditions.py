@@ -1,7 +1,5 @@
 """Declares a hazard: an excuse that is named after its property, and whose flaw needs some condition, such as a stale cache."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.conform.known_flaws.declaration import Cause, KeyedFinding

@@ -3,8 +3,6 @@
 Kubernetes has no fencing: a former leader acts on its caches until it fails to renew its Lease.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.hazards import interruptions, lags, pods, predecessors, stateful_sets, true_state
 from kubeproof.conformance.conform.known_flaws.hazards.conditions import declare
 from kubeproof.conformance.conform.known_flaws.hazards.rivals import misses_rival

@@ -1,7 +1,5 @@
 """The causes of hazards in which a controller never completes what an error or a restart has interrupted."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding

@@ -1,7 +1,5 @@
 """The causes of hazards in which a watch lags, and nothing makes up for what its controller has decided meanwhile."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding

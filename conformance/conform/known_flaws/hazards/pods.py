@@ -1,7 +1,5 @@
 """The causes for properties of pods that a misled write (rivals.py) breaks only later, or along with other writes."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding
 from kubeproof.conformance.conform.known_flaws.hazards.rivals import is_misled, misses_rival
 from kubeproof.conformance.conform.known_flaws.queries import get_witness, get_wrong

@@ -1,7 +1,5 @@
 """The causes of hazards in which a write was right for an earlier object of the same name, or for an earlier setting."""
 
-from __future__ import annotations
-
 from math import inf
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding

@@ -5,8 +5,6 @@ Controllers remember their own writes until their caches have them, by expectati
 missed a rival write to the same workload or node, and the same property allows it in a cache that the sender may have had.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding

@@ -1,7 +1,5 @@
 """The hazards of the scripts that `conform --scripts` runs as plans, with the causes that only they need."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.bugs.requeueing import anti_affinity_overlooks_nodes, repelling_pod_leaves
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding
 from kubeproof.conformance.conform.known_flaws.hazards.caches import (

@@ -1,7 +1,5 @@
 """The hazards of the plans that ship, most of which are about their invariants."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.conform.known_flaws.hazards import interruptions, lags, pods, predecessors, stateful_sets

@@ -1,7 +1,5 @@
 """The causes of the hazards of a StatefulSet's claims and revisions."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.conform.known_flaws.declaration import KeyedFinding
 from kubeproof.conformance.conform.known_flaws.hazards.caches import find_lag, is_withheld
 from kubeproof.conformance.conform.known_flaws.hazards.rivals import is_misled

@@ -3,8 +3,6 @@
 Their properties are about the true state: those of rules/true_state.py, and those about attachments.
 """
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from itertools import combinations
 

@@ -1,7 +1,5 @@
 """Runs the real candidates of one coordinated election, with their default durations."""
 
-from __future__ import annotations
-
 import time
 from base64 import b64encode
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The servers that inject faults into a real coordinated election: a proxy for each candidate, and a webhook."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from http import HTTPStatus

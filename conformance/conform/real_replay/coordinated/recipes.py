@@ -3,8 +3,6 @@
 A recipe never refutes its hazard, since it cannot rule out that a busy machine has changed the order of the timers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.conformance.conform.real_replay.coordinated.election import Candidate, Election

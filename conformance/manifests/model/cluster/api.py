@@ -6,8 +6,6 @@ into one in-process server and sends it dry-run requests. The responses depend o
 them.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Generator, Iterable, Sequence

@@ -11,8 +11,6 @@ search.
 What all workloads take during an event is added up once. Each group then subtracts its own part.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from fractions import Fraction

@@ -8,8 +8,6 @@ A dependency has a direction, since the Service's pods are not affected by their
 groups that it depends on, while two clients of the same webhook are still explored separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 
 from kubeproof.conformance.manifests.model.cluster.inventory import Inventory

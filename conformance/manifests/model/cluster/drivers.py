@@ -5,8 +5,6 @@ inferred from the provisioner's name and the parameters of the StorageClass. A "
 works anywhere, and an unknown one is taken for a zonal cloud disk. `storage` applies this to each claim.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Literal
 

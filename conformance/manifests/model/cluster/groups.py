@@ -11,8 +11,6 @@ only together with that of the pod's ReplicaSet or StatefulSet. A Service of sev
 has a ready pod for it. If none does, they are explored together, for this Service alone (`plan`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple

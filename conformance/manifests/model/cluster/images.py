@@ -4,8 +4,6 @@ An invariant such as "all pods run the same image" must fail in a rollout, and o
 our registry" must not. So the new image keeps the repository and the form of the tag or digest.
 """
 
-from __future__ import annotations
-
 import re
 from hashlib import sha256
 

@@ -5,8 +5,6 @@ defaults, pairs the deployed and the new version of each workload, and assigns t
 controller is not modelled becomes *load*: it takes up capacity, but nothing is checked for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property
 

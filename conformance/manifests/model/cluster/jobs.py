@@ -7,8 +7,6 @@ replicas allows no eviction while it selects the pod of a Job, even a completed 
 The Job has a TTL if there are times when no finished pod is left.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from datetime import UTC
 

@@ -1,7 +1,5 @@
 """Finds what a label selector selects without trying it on every object, of which the dump of a cluster has thousands."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 
 from kubeproof.impl.apiserver.selectors import Selector

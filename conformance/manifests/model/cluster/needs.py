@@ -10,8 +10,6 @@ With this annotation, users can state conditions instead, which are called the p
 The search evaluates them in `model/steps/probing.py`, and so finds rollouts and drains that deadlock.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from difflib import get_close_matches

@@ -5,8 +5,6 @@ its containers do not start. `changing`, `ordering` and `resolving` find the mis
 `Obstacles` to stop the affected pods at the right step. Without the port that its probe names, a pod is never ready.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ even though both versions are consistent in themselves. For `kubeproof manifests
 The search then counts only the pods that have the required ports, and reports an outage even for a single replica.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The rules are those of kubernetes/node_losses.py. They make the search tell more
 whether an event can lose enough nodes. Mostly it cannot.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 

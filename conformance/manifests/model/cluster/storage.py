@@ -8,8 +8,6 @@ The reference scheduler then decides where a pod may use a claim. Provisioning a
 is recorded in `assumptions` for the report.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple

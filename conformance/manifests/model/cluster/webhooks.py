@@ -8,8 +8,6 @@ Rules, selectors and match conditions are not evaluated here. Instead, each webh
 unreachable, and each `Operation` is sent as a dry run to find out whether it fails.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import cached_property

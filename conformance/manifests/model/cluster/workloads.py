@@ -6,8 +6,6 @@ dump. `build_version` produces the object that a rollout applies; without `--fro
 analysis of capacity and quotas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

@@ -5,8 +5,6 @@ move to the API requests behind it, such as a binding or an eviction, and checks
 simply not possible in that state; its sender retries later. Pod creations are admitted one by one, in `reconciling`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.manifests.model.cluster import webhooks

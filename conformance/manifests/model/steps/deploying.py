@@ -12,8 +12,6 @@ stands for a cluster that has been running, and has no order.
 An entry `schedule` runs a CronJob once the event has converged. Its pod then meets the others where they stay.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.manifests.model.events import INSTALLED, Version

@@ -4,8 +4,6 @@ Nothing observes the installation, and an `eventually` invariant observes only c
 soon as it is outdated, which is a partial-order reduction. So are the steps of pods that an invariant's filters drop.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.events import Stage

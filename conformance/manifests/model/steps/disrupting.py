@@ -5,8 +5,6 @@ time, and on any node (`generate_event_moves`), so the search covers every timin
 been started: a drain evicts pods as far as their budgets allow, and the control plane eventually notices a dead node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 

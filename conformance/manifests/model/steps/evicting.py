@@ -5,8 +5,6 @@ deleted. The budget's status then stays as it is until its controller writes it,
 has just deleted another pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.model.state import COMPLETED, PHASE, TERMINATING, Move, PodChange, State, StoredBudget

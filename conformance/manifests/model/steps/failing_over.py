@@ -9,8 +9,6 @@ ways:
   on stale budgets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.model.state import NOMINATED, PHASE, Due, Move, Outage, PodChange, State

@@ -5,8 +5,6 @@ read the states in between, such as a deleted pod that is still ready, or one th
 `World.course` asks for them. They change only the marks of a pod (`model/world/pod_statuses.py`), or call `running`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.model.cluster.needs import NO_NEEDS

@@ -5,8 +5,6 @@ and applies partial-order reduction. If some move is independent of all others, 
 disturb it, only that move is taken. `model/world/traits.py` says under which conditions this is sound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.events import Stage

@@ -8,8 +8,6 @@ in a burst, since pods that start together become ready together, and a drain se
 The scheduler and the Job controller wait for backoffs of seconds, so a pod or a user may well be faster than they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import chain
 

@@ -6,8 +6,6 @@ concrete node and choice of victims. It also stands in for the storage driver, b
 volume lives.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.manifests.model.state import (

@@ -5,8 +5,6 @@ runs, or it is the leader. Becoming ready or unready is a move of its own, becau
 `explain_unready` supplies the reason for reports.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.cluster.needs import MAJORITY, NO_NEEDS
 from kubeproof.conformance.manifests.model.state import (
     AVAILABLE,

@@ -7,8 +7,6 @@ of equal pods, the plan has a `Tie`, and there is a move for each way to break i
 rejects are dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import chain, product, takewhile
 from typing import NamedTuple

@@ -5,8 +5,6 @@ blocks it: a dead node, a missing ConfigMap, or a volume that is still attached 
 and the eviction by taints use the code of `impl/`.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.cluster.needs import NO_NEEDS
 from kubeproof.conformance.manifests.model.state import (
     AVAILABLE,

@@ -8,8 +8,6 @@ not, and a counterexample that still has such a step names the controller. State
 states have the unwritten status.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.state import Move, OpenSyncs
 from kubeproof.conformance.manifests.model.steps.failing_over import MANAGER
 from kubeproof.conformance.manifests.outcomes import Write

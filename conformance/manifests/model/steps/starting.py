@@ -6,8 +6,6 @@ created, in its current phase and on its current node. If the dump was taken dur
 replaced get an earlier version of the template.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import reduce
 from typing import NamedTuple

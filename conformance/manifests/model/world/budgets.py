@@ -5,8 +5,6 @@ the state's pods, and lets the reference API server decide each eviction. Both c
 the controller can distinguish, so that most states hit the cache.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.manifests.model.cluster.api import (

@@ -8,8 +8,6 @@ Workloads, ReplicaSets and ControllerRevisions are interned here. States refer t
 they keep of a status. If they keep one, its write is an operation of the plan, too.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator, Sequence
 from itertools import takewhile

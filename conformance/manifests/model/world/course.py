@@ -4,8 +4,6 @@ It follows from what the invariants read (`detail.py`), and from what the status
 example, counts a deleted pod in `readyReplicas` for as long as that is ready, whereas a ReplicaSet does not.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ It also guards the reductions that treat nodes as interchangeable (a *block*, se
 capacity makes them unsound.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

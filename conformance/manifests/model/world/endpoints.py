@@ -5,8 +5,6 @@ Service use this (`model/steps/probing.py`). So does `WebhookGates`, which model
 while a webhook's Service is down, it rejects the requests that it intercepts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.model.cluster.groups import Group

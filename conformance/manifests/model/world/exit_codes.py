@@ -8,8 +8,6 @@ A program may also handle SIGTERM and exit with a code of its own. No manifest s
 to tell a bug from a disruption. So the search does not try it, and a pass names this assumption.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import count, product
 

@@ -4,8 +4,6 @@ The scheduler reports the first filter that rejects each node. That hides a late
 which the pod could not use anyway. So each rule is run alone here, and a cause is a minimal set of rules that leaves no node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 

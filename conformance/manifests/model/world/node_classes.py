@@ -3,8 +3,6 @@
 Most groups read the same few labels of nodes, so they share one classification. `topology` divides the classes by capacity.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The phases of `state.py` are all that the built-in properties need. An invariant
 still ready, or has failed. Marks belong to a variant of the pod's template, so that a pod remains one integer.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.manifests.model.state import (

@@ -9,8 +9,6 @@ interchangeable nodes (`topology`). The result therefore names nodes by block an
 maps them back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The search of the built-in properties keeps next to nothing, and computes a stat
 search of an invariant stores the fields that the invariant reads, together with those from which their controllers derive them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

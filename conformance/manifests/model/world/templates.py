@@ -8,8 +8,6 @@ Controllers only copy most of a pod template. To make their calls cheap, they ge
 for the rest.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace

@@ -13,8 +13,6 @@ lets one *stand-in* represent all others. It is empty, and only the loss of its 
 block has the same contents, the states and their moves are those of the whole topology, and the work does not depend on its size.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterator, Sequence
 from itertools import chain, groupby

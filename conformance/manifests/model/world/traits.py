@@ -9,8 +9,6 @@ condition. When the model gains a feature, these are the predicates to revisit. 
 to a score.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple

@@ -6,8 +6,6 @@
   numbers in a state have a meaning only within their world. Every step and every property takes it as an argument.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property

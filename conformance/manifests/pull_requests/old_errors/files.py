@@ -1,7 +1,5 @@
 """Renders the versions of an application without the files that are broken on both sides."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Hashable

@@ -1,7 +1,5 @@
 """Makes the objects of both versions valid: a placeholder is filled in, a field mended, and only then an object omitted."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """`Proposal`: an application and its base, while their errors are set aside."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path

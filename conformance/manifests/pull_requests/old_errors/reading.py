@@ -1,7 +1,5 @@
 """Reads a changed application. If that fails, it sets aside the old and accepted errors, and reads it again."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

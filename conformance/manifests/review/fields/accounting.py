@@ -1,7 +1,5 @@
 """Walks the objects of a version along their schema, and returns a risk for each use that `table` calls unmodelled."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from fnmatch import fnmatchcase
 from functools import cache

@@ -1,7 +1,5 @@
 """Finds the valid objects that fail because of how they are applied: on the server, or by Helm over what a hook has left."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 The rules are those of the Gateway API's conditions Accepted and ResolvedRefs, and of Istio's subsets.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.reading.app_version import AppVersion

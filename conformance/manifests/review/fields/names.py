@@ -1,7 +1,5 @@
 """Finds the objects that a change deletes although others still need them, where the search and `routes` do not look."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator
 
 from kubeproof.conformance.manifests.reading.accepted import WITHDRAWN

@@ -1,7 +1,5 @@
 """Finds the annotations under `kubeproof.io/` that no command reads. Their author expects an effect that they do not have."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from difflib import get_close_matches
 

@@ -3,8 +3,6 @@
 Which requests a program sends is not known, and the cluster may have further bindings, so these are only warnings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.manifests.reading.app_version import AppVersion

@@ -1,7 +1,5 @@
 """The conditions under which a field of a pod breaks a rule of the kubelet, or needs what the search does not model."""
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.manifests.reading.app_version import may_have

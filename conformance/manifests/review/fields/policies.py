@@ -3,8 +3,6 @@
 The cluster may have further policies, or enforce none, so these are only warnings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -3,8 +3,6 @@
 These are certain facts, and not invalid input, so that the workloads beside them are still explored.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

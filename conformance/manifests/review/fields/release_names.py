@@ -1,7 +1,5 @@
 """Finds the selectors that match no pod of a chart, but could under the real name of its release."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 
 from kubeproof.conformance.manifests.reading.app_version import AppVersion

@@ -1,7 +1,5 @@
 """The conditions under which a deployer may not apply an object as `inputs/applying/hooks.py` and the search expect."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.review.fields.rows import Use, unmodelled
 from kubeproof.conformance.manifests.review.risks import Effect

@@ -4,8 +4,6 @@ They have many schemas, but name their Service in few ways. It may come from els
 deployed version shows that the name resolved.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple

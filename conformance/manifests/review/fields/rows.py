@@ -1,7 +1,5 @@
 """The classes into which `table` sorts fields, and the `Use` of a field that a condition examines."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 The server's message may quote a value. Neither is a key quoted that the user wrote, since a typo can make a value a key.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode
 
 from kubeproof.conformance.run.text.english import join_with_and

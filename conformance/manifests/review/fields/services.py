@@ -1,7 +1,5 @@
 """The conditions under which a Service is rejected, or depends on more than the readiness of its pods."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.reading.app_version import AppVersion
 from kubeproof.conformance.manifests.review.fields.rows import Use, unmodelled, violates
 from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Effect

@@ -1,7 +1,5 @@
 """The conditions under which a claim contradicts the assumption of `model/cluster/storage.py` that it gets a volume."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.model.cluster.drivers import ALIBABA, AZURE, GOOGLE
 from kubeproof.conformance.manifests.review.fields.rows import Use, unmodelled, violates
 from kubeproof.conformance.manifests.review.ordering import awaits_unused, find_binding_mode

@@ -6,8 +6,6 @@ A test compares the table with the schema, and at run time a field without a row
 classified in the same way.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.manifests.review.fields import (
     pods,
     releases,

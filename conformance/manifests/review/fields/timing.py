@@ -8,8 +8,6 @@ Of a hook, only the action `sleep` and commands such as `sleep 10` count. A preS
 of the image, gets a warning only if you remove it. A change of `replicas` alone shortens no limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import Enum
 from math import ceil, inf

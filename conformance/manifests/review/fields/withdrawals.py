@@ -3,8 +3,6 @@
 Only the program knows whether it needs what it loses, and most withdrawals are intended. So they are warnings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from math import inf

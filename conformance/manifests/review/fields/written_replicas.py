@@ -11,8 +11,6 @@ A failed release has to be forced, so the search lets each deployer set the numb
 autoscaler has not acted since the last release, so the search lets each removal do that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.manifests.problem import Change

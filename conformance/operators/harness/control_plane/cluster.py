@@ -8,8 +8,6 @@ These are the components of `kubeproof serve`, with three changes for testing:
   server's timestamps follow real time, because the operator compares them with its own clock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -5,8 +5,6 @@ it, and the events of each watch wait in a `Stream` until the harness delivers t
 control over their order, and a place to inject errors and lag.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -5,7 +5,7 @@ through the replica's endpoint like those of any process, so every fault applies
 timers, and the start of Python, TLS and HTTP, which would cost more than all the rest of a test.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # The method `signal` hides that module from annotations.
 
 import asyncio
 import signal

@@ -17,8 +17,6 @@ A kubelet that evicts a pod does not delete it. So in `handover N, evicted` the 
 lock, until a candidate deletes one of them.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Container

@@ -4,8 +4,6 @@ No container runs, so a pod uses what the annotation `kubeproof.io/usage` says, 
 else its share of the total on the autoscaler. All of it is reported for the pod's first container.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 

@@ -5,8 +5,6 @@ It also creates the TLS certificate and the service account token that the tests
 is reported here, before any test runs.
 """
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
 from typing import NamedTuple

@@ -5,8 +5,6 @@ as that component's. `Replacement` expands a plan's `replaces` into controller n
 settings that the rules need, such as the node grace period, from the command's flags. For an ordinary operator it is empty.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

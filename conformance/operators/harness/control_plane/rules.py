@@ -6,8 +6,6 @@ the harness knows: when all caches were last current, which responses were lost,
 it also checks the rules about converged states.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import inf
 

@@ -4,8 +4,6 @@ A script does the work of most kubelets and controllers itself. So its cluster h
 must be converged only where the script says so.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from functools import cache
 

@@ -7,8 +7,6 @@ refused write fails as if etcd had changed its leader.
 The functions at the end recognise the writes that tests ignore: leader locks, and updates of timestamps alone.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextvars import ContextVar

@@ -5,8 +5,6 @@ grace period, and `lose-node` cuts off a machine and deletes its Node. `add-node
 A step may select its target from the cluster's current state. `touch` is the write of another client, for the fault of that name.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ For a real process it must be real time. But when the reference's components are
 (in_process.py), the event loop skips waits and adds them to this clock, so that timers cost no real time.
 """
 
-from __future__ import annotations
-
 import time
 
 

@@ -4,8 +4,6 @@ The events `edit-child` and `delete-child` (events.py) hit one child of each kin
 the operator itself has changed, or that administrators often do. The API server decides which edit is valid.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Container, Iterator, Sequence

@@ -19,8 +19,6 @@ after `edit-child`, `delete-child` or `reuse-name`, kubeproof restarts the opera
 - Any other difference is noted, but does not fail the test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple
 

@@ -14,8 +14,6 @@ Requests for Leases get only the faults whose names start with `lease-`. If the 
 spans that step and the one before it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

@@ -3,8 +3,6 @@
 play.py decides when. children.py and control_plane/steps.py make the edits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from itertools import cycle, islice
 

@@ -5,8 +5,6 @@ failed. Meanwhile it acts on a stale cache. play.py calls `overlap` to deliver t
 both leaders in between.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.operators.harness.control_plane.server import LEASES

@@ -7,8 +7,6 @@ The wait is in real time, since the operator's timers are. It is extended by the
 operator, and ends when that is idle. So load cannot make an operator look late. It can make the test late, which the record says.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from math import inf

@@ -11,8 +11,6 @@ This sample uses one order of the controllers, and at most doubles the number of
 The second fault of a pair is not one of the sampled kinds, apart from `next-step` while a watch of a component is held.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The patience of the test stands for the grace period of the pod. replicas/electi
 release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from kubeproof.conformance.operators.harness.control_plane.endpoint import Call

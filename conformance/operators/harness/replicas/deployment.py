@@ -15,8 +15,6 @@ If two replicas cannot share a machine, because of a port or a file lock, `pause
 flight then arrives late.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
 from kubeproof.conformance.operators.harness.inputs import OperatorTest
 from kubeproof.conformance.operators.harness.record import Lock

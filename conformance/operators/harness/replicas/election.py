@@ -15,8 +15,6 @@ Lease has just gone without a renewal for two thirds of its duration, the test i
 result is `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Each start is a new replica, with its own API endpoint, token and home folder. I
 else gets a new one. deployment.py decides when a replica starts, and which role it has.
 """
 
-from __future__ import annotations
-
 import ssl
 from functools import partial
 from pathlib import Path

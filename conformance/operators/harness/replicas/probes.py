@@ -3,8 +3,6 @@
 A probe with `exec` or `grpc` has no result, since the container's image is not there. Only the replica's own ports are dialled.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from contextlib import closing

@@ -5,8 +5,6 @@ tracks what it has observed. It also has the switches by which faults distort it
 stale lists (`stale`) and expired watches (`compacted`).
 """
 
-from __future__ import annotations
-
 import re
 import signal
 from collections.abc import Iterable, Mapping

@@ -7,8 +7,6 @@ A workload with two replicas gets one standby, and a larger one gets two. With o
 with a new pod. Two versions overlap unless the strategy ends the older one first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from math import ceil, floor
 from typing import NamedTuple

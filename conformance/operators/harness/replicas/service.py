@@ -6,8 +6,6 @@ notes what the requests reveal about the operator: its milestones of startup, an
 of locks.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ can block a rolling update for ever, since the old leader stays until the new po
 again. Each check compares the standby with the leader, so a probe that the test cannot satisfy is no finding.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.operators.harness.replicas.election import Election
 from kubeproof.conformance.operators.harness.replicas.probes import ProbeName, explain_unsent, probe
 from kubeproof.conformance.operators.harness.replicas.replica import Replica

@@ -4,8 +4,6 @@ A leader has started when it has reached the same *milestones* as earlier leader
 election. If it exits, never connects or never takes over, the test ends with that reason.
 """
 
-from __future__ import annotations
-
 import signal
 
 from kubeproof.conformance.operators.harness.inputs import OperatorTest

@@ -5,8 +5,6 @@ replica. Its port is detected among those on which it listens: `{webhook_port}`,
 fail while all replicas are down or paused, and no port of another process is ever dialled.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from math import inf

@@ -6,8 +6,6 @@ a processor counts as active, so the result does not depend on the load. Elsewhe
 has stopped growing.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

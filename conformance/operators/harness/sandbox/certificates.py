@@ -4,8 +4,6 @@ Those are cert-manager's Certificates, and the mounted Secrets that a hook of th
 Each certificate is its own authority.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from datetime import datetime

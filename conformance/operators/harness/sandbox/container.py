@@ -7,8 +7,6 @@ The container's `command` and `args` are appended to the user's command, without
 its script. Its variables are resolved at each start, and the plan's `environment` overrides them.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ its own kubeconfig and webhook certificates, and variables that could point to a
 user's command, such as `{kubeconfig}` and `{port}`, are replaced by those paths and by free ports.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -4,8 +4,6 @@ When the operator under test crashes, the report should say why in one line. The
 frame. So this searches backwards for a panic, an exception or a log entry of level error, and adds its root cause.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

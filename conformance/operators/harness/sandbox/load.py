@@ -4,8 +4,6 @@ Linux counts for each thread the time in which it could run, but had no processo
 On other systems, only the states of the processes are known.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from contextlib import suppress
 

@@ -5,8 +5,6 @@ resolves the names of Services and pods from the test cluster's objects, encodes
 that directs the operator here. network.py owns the socket.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 import struct

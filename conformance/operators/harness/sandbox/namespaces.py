@@ -8,8 +8,6 @@ pod.py starts this script, which imports only the standard library, and calls it
 with the name of a method of `Runtime` and its arguments. File descriptors travel with it, as in unix(7).
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import os

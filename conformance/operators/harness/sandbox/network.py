@@ -6,8 +6,6 @@ the addresses of the matching pods and Services (routes.py), and relays connecti
 follow the cluster as pods and Services change.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Awaitable, Callable, Mapping, Sequence

@@ -7,8 +7,6 @@ behind a pod are created by a helper process (namespaces.py), whose client is `R
 `Host` has the same interface without isolation, for systems that have no namespaces.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import fcntl

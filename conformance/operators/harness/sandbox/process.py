@@ -5,7 +5,7 @@ or a pause must hit all of them, and none may outlive the test. `ProcessTree` fi
 in their environment. It also collects their output and processor time. A `Guard` kills them if the harness itself dies.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # The method `signal` hides that module from annotations.
 
 import asyncio
 import os

@@ -6,8 +6,6 @@ outside the cluster, which get made-up addresses; and servers on this machine's 
 variables name. network.py opens a relay for each route.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 import socket

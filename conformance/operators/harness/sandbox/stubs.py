@@ -7,8 +7,6 @@ and is killed when that object is deleted. A stub can also be a server that the 
 The operator cannot listen on all addresses at a port that a stub uses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Collection

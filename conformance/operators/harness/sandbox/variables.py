@@ -1,7 +1,5 @@
 """The environment variables that neither a plan nor the operator's manifests may set, since both may come from others."""
 
-from __future__ import annotations
-
 import re
 
 LOADS_CODE = re.compile(

@@ -4,8 +4,6 @@ The files lie in the replica's home. In a pod they also appear at their mount pa
 software of this machine, which is the container's image. A path that is not mounted is replaced in arguments and variables.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -4,8 +4,6 @@ A plan may have real credentials, and operators log what they read. A record kee
 its objects and log lines. They are hidden only where a text is quoted, by `Record.conceal`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.operators.harness.inputs import Operator

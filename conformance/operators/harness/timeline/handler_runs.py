@@ -4,8 +4,6 @@ kopf logs each failure, and each success unless it is `--quiet` (kopf/_core/acti
 put the object before the message, and `json` has it in a field. Webhooks are omitted, since they deny a request by failing.
 """
 
-from __future__ import annotations
-
 import re
 from math import inf
 

@@ -5,8 +5,6 @@ position among the cluster's writes, so that a report can interleave the two. Ou
 may print without end. `Ended` is the exception by which any part of the harness stops a test early.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from typing import Literal
 

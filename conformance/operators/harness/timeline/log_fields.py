@@ -4,8 +4,6 @@ The operator chooses the format. zap's console and JSON encoders, klog, slog, lo
 differ only in how they quote a key and its value. No JSON parser is used, since a long line is cut.
 """
 
-from __future__ import annotations
-
 import json
 import re
 

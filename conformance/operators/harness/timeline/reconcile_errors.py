@@ -7,8 +7,6 @@
   in its error policy, which runs in the span "reconciling object" (kube-runtime, controller/mod.rs).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from math import inf

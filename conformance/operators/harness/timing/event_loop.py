@@ -5,8 +5,6 @@ hook for that, so a custom selector notices when the loop is about to block. Whe
 also advance a virtual clock to the next timer instead of sleeping.
 """
 
-from __future__ import annotations
-
 import asyncio
 import selectors
 import ssl

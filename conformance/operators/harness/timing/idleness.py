@@ -5,8 +5,6 @@ neither they nor the harness's event loop have made progress during that check. 
 computes in the background, or never stops.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Hashable, Sequence

@@ -5,8 +5,6 @@ such as a reconcile after `RequeueAfter`, although a real watch can be behind fo
 one test of each lag is *lasting*: after the first rest, its watches stay behind for the whole patience.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind
 from kubeproof.conformance.operators.harness.timing.silence import Silence
 

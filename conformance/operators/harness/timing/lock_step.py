@@ -8,8 +8,6 @@ The operator receives the event of its own write before the response, so its inf
 *holds* its watches. Limits on requests and writes detect hot loops. play.py drives this loop and injects the faults.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from functools import partial

@@ -5,8 +5,6 @@ Generated suffixes, template hashes and timestamps in the object's name are repl
 asks `Points` before each write whether one of the test's faults is due there.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Container, Sequence

@@ -5,8 +5,6 @@ that change nothing, so this module names a request before it is served. faults/
 fault-free runs, and during a test lock_step.py asks here whether a fault is due.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster

@@ -4,8 +4,6 @@ Most conflicts are ordinary: the operator has reconciled once more from its cach
 then has nothing to write, so the request never succeeds, and to wait for that would only cost time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.operators.harness.inputs import DETOURS, Fault, FaultKind

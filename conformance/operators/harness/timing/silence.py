@@ -5,8 +5,6 @@ and for a longer one after an injected error. Repeated identical requests are po
 which the process really sleeps counts, so a busy machine does not shorten the wait.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 BRIEF_S = 0.25

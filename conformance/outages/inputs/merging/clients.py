@@ -8,8 +8,6 @@ The result is `UNKNOWN` if the address is in a Secret, or if it is an IP address
 to compare it with.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.clients import CLIENTS, NODE_ENDPOINT, OWN_NODE, RESERVED, SERVICE

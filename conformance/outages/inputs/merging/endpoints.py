@@ -1,7 +1,5 @@
 """Decides how clients reach the API, from the address that they are given and the programs that may provide it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.merging.machines import ASSUMED, Inventory

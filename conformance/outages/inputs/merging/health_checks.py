@@ -1,7 +1,5 @@
 """Decides which anonymous requests each API server accepts, and notes the health checks that therefore always fail."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

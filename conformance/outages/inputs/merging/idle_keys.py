@@ -4,8 +4,6 @@ A key may complete what another file says, such as the check of an endpoint whos
 long form.
 """
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

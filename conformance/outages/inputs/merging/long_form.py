@@ -17,8 +17,6 @@ When several files describe the same thing, they are combined by these rules:
   the address of a node or is given `machines`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import ceil
 from typing import Any

@@ -1,7 +1,5 @@
 """Decides which machines a cluster has, and resolves the addresses in its files to them."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from itertools import count

@@ -5,8 +5,6 @@ and so decide a verdict. Hence a list counts only if one of its members is a mac
 user has named also counts if nothing could contradict it, as when the members are only counted in `zones`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

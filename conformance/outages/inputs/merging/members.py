@@ -1,7 +1,5 @@
 """Decides where the members of etcd run, and which of them each API server uses."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.description import Description

@@ -6,8 +6,6 @@ model where such an address leads. So if the cluster has such servers, and a cli
 `UNKNOWN`.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Sequence
 

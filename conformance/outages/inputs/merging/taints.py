@@ -4,8 +4,6 @@ The file of one control-plane node stands for those that were not given, as it d
 other, so their taints count only if a file names its machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.description import Description

@@ -4,8 +4,6 @@ Each process gets the default timers of its own version, while the placement of 
 `release` differs from a dump, it replaces the dump's versions only if its whole control plane runs one version.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.outages.inputs.merging.machines import Inventory
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, Tree, Value
 from kubeproof.conformance.outages.inputs.records import SERVING

@@ -1,7 +1,5 @@
 """Parses the addresses in users' files. No name is ever looked up."""
 
-from __future__ import annotations
-
 import ipaddress
 import re
 

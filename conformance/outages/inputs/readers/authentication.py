@@ -1,7 +1,5 @@
 """Reads which paths the AuthenticationConfiguration of kube-apiserver opens to anonymous requests. Talos wraps that file."""
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.anonymous import UNKNOWN

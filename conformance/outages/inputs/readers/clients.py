@@ -1,7 +1,5 @@
 """Reads the addresses that single clients are given: in kubeconfigs, and in the variable that client-go obeys in a pod."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.outages.inputs.readers import kube_vip

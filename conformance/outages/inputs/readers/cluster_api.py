@@ -1,7 +1,5 @@
 """Reads Cluster API's KubeadmControlPlane, with the Cluster and the MachineDeployments that come with it."""
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.readers import kubeadm, shapes

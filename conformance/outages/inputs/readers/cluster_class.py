@@ -3,8 +3,6 @@
 No patch is applied, since conditions and values are templates of Go. One that adds or overwrites something decisive is a gap.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads Nodes and the pods of the control plane, from a dump or from the files of static pods."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from math import ceil

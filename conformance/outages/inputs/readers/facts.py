@@ -1,7 +1,5 @@
 """What the readers collect. Addresses are still unresolved here, since another file may name their machines."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Defaults and inheritance follow HAProxy's doc/configuration.txt.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Reads the request of the `option httpchk` of a backend of HAProxy. If that takes no server out, it tells what repairs it."""
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.readers.facts import HealthRequest

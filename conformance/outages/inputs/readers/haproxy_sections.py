@@ -1,7 +1,5 @@
 """Parses haproxy.cfg into sections and servers, each with what it inherits. haproxy.py gives them their meaning."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -4,8 +4,6 @@ If a line break is lost, the second setting becomes further words of the first. 
 words. Either way the file does not say what its author has meant, so no time may rest on it.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.readers import keywords

@@ -1,7 +1,5 @@
 """Recognises the files that describe a control plane, but have no reader. Each is a gap, with the keys to write in its place."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import NamedTuple

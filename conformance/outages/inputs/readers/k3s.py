@@ -3,8 +3,6 @@
 `server` is where a node registers. Its own proxy then learns all servers, and keeps that one as a fallback.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import pairwise

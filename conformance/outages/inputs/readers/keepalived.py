@@ -4,8 +4,6 @@ The files of all machines are read together, since a script with a weight moves 
 between their priorities. Defaults are those of keepalived.conf(5).
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ Any other word may be a misspelling of one that does, so the readers note it as 
 doc/configuration.txt and keepalived.conf(5), and also have keywords that only earlier or later versions know.
 """
 
-from __future__ import annotations
-
 
 def _split(words: str) -> frozenset[str]:
     return frozenset(words.split())

@@ -3,8 +3,6 @@
 Its address follows a Lease. The holder removes it when it fails to renew (pkg/cluster/clusterLeaderElection.go).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Reads the configurations of kubeadm, the kubelet and the scheduler."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

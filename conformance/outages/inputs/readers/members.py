@@ -3,8 +3,6 @@
 The list says who votes, but not who is alive: a member stays `started` after it has died.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

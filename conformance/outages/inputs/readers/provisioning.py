@@ -4,8 +4,6 @@ kubeproof runs none of them, so they tell only that there is a control plane, an
 a description to complete, instead of rejecting the input.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import NamedTuple

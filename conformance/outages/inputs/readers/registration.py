@@ -3,8 +3,6 @@
 A taint that is removed when the node has started, such as `node.cilium.io/agent-not-ready`, is ignored.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 

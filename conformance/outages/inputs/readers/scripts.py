@@ -6,8 +6,6 @@ two things are read: the distribution that is installed, and the endpoint in `ku
 The patterns are matched in lower case, with hyphens for underscores, so that one finds a flag, a variable and a key alike.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator, Sequence

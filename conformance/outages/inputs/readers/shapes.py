@@ -6,8 +6,6 @@ rejects the file or silently ignores that part. So is a key that is a variable, 
 message quotes the document, which has tokens and keys.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from enum import Enum

@@ -1,7 +1,5 @@
 """Reads the machine configuration of Talos: whole, as a patch of either kind, or inside talhelper's talconfig.yaml."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

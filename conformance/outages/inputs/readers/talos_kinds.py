@@ -4,8 +4,6 @@ The kinds are those of pkg/machinery/config/types in siderolabs/talos at ad88231
 listed here is a gap, too.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.outages.inputs.readers import registration

@@ -4,8 +4,6 @@ talos.py reads an operation as the document that it adds, so all other documents
 operation displaces a part of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

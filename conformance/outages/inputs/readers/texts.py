@@ -4,8 +4,6 @@ Repositories often have only a template, for clusterctl, Ansible or envsubst. Mo
 addresses, which decide no time. So a template is read, and only a variable in a decisive place becomes a gap.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence

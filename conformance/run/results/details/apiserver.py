@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof conform apiserver`, which tests API servers under concurrency and faults."""
 
-from __future__ import annotations
-
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.results.details.base import Details

@@ -1,7 +1,5 @@
 """Defines Details, the base of the types that add the fields of one kind of result."""
 
-from __future__ import annotations
-
 import json
 from abc import ABCMeta
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 Each runs a campaign: many tests of one plan, with a different fault injected into each.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

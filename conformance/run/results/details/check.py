@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof check`. Most are optional, since each format of trace has its own."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import UNSET, Struct, UnsetType

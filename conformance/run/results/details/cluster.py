@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof conform cluster`, which tests a whole running cluster."""
 
-from __future__ import annotations
-
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.results.details.base import Details

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof conform elector`, which tests an implementation of leader election."""
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from kubeproof.conformance.run.results.details.base import Details

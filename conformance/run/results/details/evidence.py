@@ -1,7 +1,5 @@
 """The parts with which several kinds of result explain a violation: lines of the input, and the rejected event."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from msgspec import UNSET, Struct, UnsetType

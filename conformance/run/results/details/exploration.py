@@ -1,7 +1,5 @@
 """The fields of the results of `kubeproof explore`, and of `kubeproof bugs`, which explores each bug's scenario twice."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof failover`, which says what one failure does to a user's control plane."""
 
-from __future__ import annotations
-
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.results.details.base import Details

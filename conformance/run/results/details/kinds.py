@@ -1,7 +1,5 @@
 """The table of the kinds of result and the types of their details, for the schema and for reading details from JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 import msgspec

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof manifests`: each violation with its steps, its place in the files, and its fixes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof explore --node` that has long runs."""
 
-from __future__ import annotations
-
 from msgspec import UNSET, Struct, UnsetType
 
 from kubeproof.conformance.run.results.details.evidence import EvidenceDetails

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof schedule`: where each pod goes, and the scheduler's reasons for one of them."""
 
-from __future__ import annotations
-
 from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.results.details.base import Details

@@ -1,7 +1,5 @@
 """The fields of the results of `kubeproof prove`: one for each property, or with `--mutants` for each incorrect protocol."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Literal
 

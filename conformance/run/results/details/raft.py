@@ -1,7 +1,5 @@
 """The fields of the results of `kubeproof compare` and `kubeproof interaction`, which compare Raft implementations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import UNSET, Struct, UnsetType, field

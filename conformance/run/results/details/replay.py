@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof replay`, which reproduces a Run on the reference or on real components."""
 
-from __future__ import annotations
-
 from msgspec import UNSET, UnsetType
 
 from kubeproof.conformance.run.results.details.evidence import EvidenceDetails, PropertyViolation

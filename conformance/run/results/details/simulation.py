@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof simulate`: what happened in the run, and the options that reproduce it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import UNSET, Struct, UnsetType

@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof conform store`, which tests what Kubernetes needs of etcd or a replacement."""
 
-from __future__ import annotations
-
 from msgspec import UNSET, Struct, UnsetType, field
 
 from kubeproof.conformance.run.results.details.base import Details

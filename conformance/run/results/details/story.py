@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof check --object`."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from msgspec import Struct

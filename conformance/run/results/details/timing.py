@@ -1,7 +1,5 @@
 """The fields of a result of `kubeproof failover --lease`, which computes what the timing of a leader election allows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from msgspec import Struct, field

@@ -4,8 +4,6 @@
 in which no restore loses a write says little. `ALWAYS` has the labels that every scenario should reach.
 """
 
-from __future__ import annotations
-
 WROTE = "wrote"
 COMPACTED = "compacted"
 SAVED = "saved"

@@ -4,8 +4,6 @@ The main options are those of the restore: by how much it bumps the revision, an
 shows whether they protect clients that were watching before. `describe` formats states for counterexamples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.explore.system import Model

@@ -5,8 +5,6 @@ one. `kubeproof explore` checks that in every state against `made`, the history 
 independently of the store (systems/store/model/history.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ variables, which no real store has, such as the writes that restores have lost. 
 should know.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.store.model.history import Change, History, compute_contents

@@ -5,8 +5,6 @@ rebuilds a real server of impl/store from the state, acts on it, and exports it 
 models/backup.py. One member is enough, as all members of a store return the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

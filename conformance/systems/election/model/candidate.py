@@ -7,8 +7,6 @@ A request waits at the candidate until the API server processes it, and its resp
 at any moment in between. It then does not know whether the request was applied, or still will be.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 For example, a candidate becomes "is leader, renews (deadline in 2), update in flight, remembers lease of a, age 1".
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.election.model.candidate import Call, Candidate, Write

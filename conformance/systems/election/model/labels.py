@@ -4,8 +4,6 @@ A search that finds no violation says little if it never reached the interesting
 Lease is labelled, and the explorer reports the labels that never occurred.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.impl.election import Answer, ElectorState, LeaderElectionRecord, Outcome, Phase, Request, Signal, Verb

@@ -5,8 +5,6 @@ the election protects, and may check fencing tokens. Both set a flag in their st
 candidate releases another one's Lease. The invariants in `properties` test these flags.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ that apply. Time passes for all candidates together, tick by tick. For long dura
 model is then wrapped in the symbolic time of `zones`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction

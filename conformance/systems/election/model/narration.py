@@ -4,8 +4,6 @@ Whole states would bury the news under timers. So a step has its sentence from v
 "the API server processes the update of candidate b: the Lease goes to b; b becomes leader".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from string import Template
 

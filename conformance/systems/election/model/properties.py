@@ -7,8 +7,6 @@ that there can be, or will be, a leader again.
 Each predicate is applied to the states of all kinds of components, so it first tests which kind it has got.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.explore.system import Eventually, Local, Property, Recoverable
 from kubeproof.conformance.systems.election.model.candidate import CANCELS, CRASHES, FAILURES, PAUSES, Candidate
 from kubeproof.conformance.systems.election.model.lease import Lease, Resource

@@ -4,8 +4,6 @@ Candidates with equal settings differ only in their names, so "a is leader" and 
 Every non-empty string in a state is an identity, which lets one generic function rename them all.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 IDENTITIES = "abcdefgh"

@@ -1,7 +1,5 @@
 """The sentences for the steps of the leader election model, by the names of their events."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.election.model import candidate
 from kubeproof.impl.election import Signal, Verb
 

@@ -7,8 +7,6 @@ write turns every copy of it that a candidate remembers, or has in flight, into 
 Fencing tokens are compared by size. A model with these keeps the real versions instead, and bounds them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from kubeproof.impl.election import Answer, ElectorState, LeaderElectionRecord, Request, Verb

@@ -9,8 +9,6 @@ Such a set is a zone, stored as a difference bound matrix (Bengtsson and Yi, "Ti
 same states are reached as by counting. model.py calls `build_zone_model` when a duration is long.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

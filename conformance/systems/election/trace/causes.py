@@ -3,8 +3,6 @@
 The specification has decided that something is wrong. A cause only says why, from what the candidate had requested and read.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.election.trace.changes import Effect, list_changes

@@ -1,7 +1,5 @@
 """Tells what each write of a trace does to the lock. Libraries differ in their verbs, so only the effect counts."""
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A finding that rests on a measured time is certain only if it exceeds the delays
 a gap.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from math import inf
 from typing import cast

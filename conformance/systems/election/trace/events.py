@@ -26,8 +26,6 @@ The events have these actions, with their `args` in brackets:
 - `end` (`text`): The test ends. If it could not finish, the text says why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import Annotated, Literal, NamedTuple

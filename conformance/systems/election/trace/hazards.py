@@ -12,8 +12,6 @@ write the lock. Some tests break these assumptions. A leader then has as long as
 - After the deletion of its lock, it has the time until that lock would have expired.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Times are seconds since the start of the test.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 No finite trace refutes the theorem `a_candidate_leads`. So it gets a deadline: twice what client-go needs at worst.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import NamedTuple

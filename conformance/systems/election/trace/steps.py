@@ -11,8 +11,6 @@ The interpreter also takes a forbidden step, so that one finding hides no other.
 are the specification's names of parameters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Puts the events of a trace into words, and keeps those that a reader needs to follow a finding."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

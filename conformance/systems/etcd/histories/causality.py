@@ -4,8 +4,6 @@ Such responses may be stale, so the check of linearizability does not cover them
 watch cannot deliver revision 10 while the store is still known to be at 9, nor a put that no client has sent yet.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence

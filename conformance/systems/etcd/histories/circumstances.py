@@ -4,8 +4,6 @@ A maintainer reproduces a bug by its fault, and looks for it in one member's log
 fault that came before need not be the cause, and of two members that disagree, the one that responds later need not be wrong.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from typing import NamedTuple, cast

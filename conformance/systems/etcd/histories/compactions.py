@@ -8,8 +8,6 @@ A compaction must fail if its revision is already compacted or still in the futu
 succeed. What is in the future follows from the revisions that other requests returned at about the same time.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import accumulate

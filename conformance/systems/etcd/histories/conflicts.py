@@ -10,8 +10,6 @@ as repetitions, and are not reported:
 While a member has diverged, a second search omits its responses, so that it hides no conflict among the others.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence, Set
 from functools import partial

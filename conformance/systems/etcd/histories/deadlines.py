@@ -7,8 +7,6 @@ The reader of Runs (run.py) feeds all events to `Deadlines`. It and expiry.py th
 deadline.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

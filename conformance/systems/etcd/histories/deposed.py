@@ -5,8 +5,6 @@ to revoke a lease that has run out by its own clock, and the successor commits t
 shows each part of this for its lease.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from functools import partial

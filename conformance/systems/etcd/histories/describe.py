@@ -3,8 +3,6 @@
 An example is `put a = '1' by client 3 at revision 7`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, PUT, Operation, Range, Step, Txn

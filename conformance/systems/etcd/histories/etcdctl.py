@@ -5,8 +5,6 @@ guarantees can be checked: the responses are compared with each other, by their 
 events. Line numbers stand in for times.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 from collections.abc import Iterator

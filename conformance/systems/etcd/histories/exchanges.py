@@ -7,8 +7,6 @@ put, for example, is a transaction with one step.
 Requests that kubeproof's clients never send are rejected: puts that keep a value or a lease, and compares over a range.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from operator import eq, gt, lt, ne
 from typing import Any

@@ -5,8 +5,6 @@ linearization and from watches, and its time from the first client that observes
 lease must live, and deadlines.py by when it must have expired.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.histories.deadlines import Period, find_missed

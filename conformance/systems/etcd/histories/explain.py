@@ -8,8 +8,6 @@ While the set is minimized, an omitted write is assumed to have done anything to
 key at its revision. So the core is contradictory whatever the other operations did, and each of its members is needed.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from itertools import chain, islice, takewhile

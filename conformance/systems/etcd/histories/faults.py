@@ -1,7 +1,5 @@
 """The faults in a Run of etcd, as the reader (run.py) collects them and findings name them (circumstances.py)."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ one that is known. A revision that only another member had exceeded is a kind of
 of a race, but a member that lags behind another one does so for every client that changes between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import NamedTuple

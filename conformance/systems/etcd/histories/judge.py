@@ -10,8 +10,6 @@ hide others. In a Run, the independent ones are found, too (conflicts.py), and e
 it (circumstances.py). `kubeproof check`, `conform store` and the simulation of etcd call this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import chain, islice
 from typing import cast

@@ -5,8 +5,6 @@ is reported as expired too early (`lease_kept`). `Terms` checks that the ids, TT
 clients have requested (`lease_terms`).
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any

@@ -8,8 +8,6 @@ After the compactions (compactions.py), it tries up to three things:
 - Otherwise it repeats the search without the hints, which may be wrong themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ result as on the whole. If the report is short or unusual, or no excerpt is know
 Python. The one difference is that the compiled code trusts the revisions in headers, so a wrong one violates `linearizable`.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits

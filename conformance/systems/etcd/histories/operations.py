@@ -5,8 +5,6 @@ directly into them. Fields whose JSON name is in lower case are not part of that
 API have them (exchanges.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 from msgspec import Struct, field

@@ -9,8 +9,6 @@ of a lease, or by an unrecorded client. Watches, the log and reads are *evidence
 candidates fit, they are tried by backtracking. linearizable.py is the caller.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property

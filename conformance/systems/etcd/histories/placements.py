@@ -1,7 +1,5 @@
 """The records with which positions.py works: what is known about the revision of each operation, and its proposals."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -10,8 +10,6 @@ order.py sorts operations by the revisions in their headers. If that gives no le
 This is only a proposal. The result is checked like any history, so a mistake here cannot make a wrong one linearizable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace

@@ -7,8 +7,6 @@ removes the states that it excludes. This allows more than can really happen, so
 linearizable.py calls it when its search fails, and explain.py to minimize a violation.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

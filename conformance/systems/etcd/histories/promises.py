@@ -5,8 +5,6 @@ about the store, above all its state at every revision (timeline.py), and yields
 all of `GUARANTEES`, which includes those of watches.py, expiry.py and causality.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import chain

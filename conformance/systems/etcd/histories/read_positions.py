@@ -5,8 +5,6 @@ its call. So one pass from the last response backwards finds the latest revision
 pass from the first call on then keeps each header that is not later than that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import NamedTuple

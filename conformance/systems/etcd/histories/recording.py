@@ -4,8 +4,6 @@ The readers of Runs (run.py), of robustness reports (report.py) and of etcdctl's
 and judge.py checks it. The formats differ in what they contain, so most fields are optional.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from operator import attrgetter
 from typing import NamedTuple

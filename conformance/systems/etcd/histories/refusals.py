@@ -5,8 +5,6 @@ requested revision. A read may be rejected as "a future revision" only if the st
 (run.py) calls this if all clients of the store were recorded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

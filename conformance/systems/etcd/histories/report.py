@@ -7,8 +7,6 @@ Each file is a stream of JSON objects, on one line or on many. It is decoded in 
 an error or a violation needs one.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

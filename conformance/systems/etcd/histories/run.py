@@ -7,8 +7,6 @@ A Run has the full responses of etcd's API, with more than the common form of op
 while reading: the responses about leases, errors about revisions, and the headers within transactions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any

@@ -4,8 +4,6 @@ This is the part of the reader (run.py) that converts the messages of etcd's wat
 notes which watches are still open and must deliver further events, and which were canceled for a compaction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -5,8 +5,6 @@ it, one at a time. Instead of producing a response, the store compares the recor
 `WrongResponse` with a reason for the user. It shares no code with the reference in impl/store.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -6,8 +6,6 @@ counts as one without a response. Both allow more than can really happen, so a c
 response outside the stretch. Compactions are not compared. conflicts.py divides a history into such stretches.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Container, Sequence

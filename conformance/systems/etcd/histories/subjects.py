@@ -4,8 +4,6 @@ A history without progress notifications cannot violate `watch_bookmarkable`, so
 says what a history must contain for each guarantee. judge.py reports the others as not checked, with what is lacking.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ In the second case, parts of it are uncertain: if no client has observed a revis
 created it. `is_known` and `is_certain` tell what holds regardless, so that no violation rests on a guess.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -4,8 +4,6 @@ kine does so to the loser of two deletions (`Delete` in pkg/logstructured/logstr
 it is clear what the response should have been. So judge.py reports it, and goes on with a response that has no key.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace

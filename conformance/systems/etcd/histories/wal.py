@@ -8,8 +8,6 @@ A WAL file is a sequence of frames: eight bytes with the length of a record and 
 (server/storage/wal).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path

@@ -5,8 +5,6 @@ the property in results. It compares what one watch has delivered with the state
 and yields the violations. promises.py applies them to all watches of a history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 

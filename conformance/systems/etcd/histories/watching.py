@@ -4,8 +4,6 @@ They mirror the JSON of etcd's robustness tests, so that reports are decoded dir
 them. watches.py checks them, and operations.py has the types of all other requests.
 """
 
-from __future__ import annotations
-
 from msgspec import Struct, field
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, NO_VALUE, PUT, Pair, Value

@@ -1,7 +1,5 @@
 """Finds the revision that each write has made, by the changes that reads and watches show. positions.py is the caller."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 

@@ -5,8 +5,6 @@ every entry that they apply and every response. So it knows the one true sequenc
 earlier ones. On a mismatch, such as a stale read, its state becomes `Contradicted`, which violates a property (properties.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

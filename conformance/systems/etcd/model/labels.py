@@ -4,8 +4,6 @@ member.py attaches them to each step to say what has happened in it, along with 
 counts them, and lists those that the model expects but no step has reached.
 """
 
-from __future__ import annotations
-
 RECEIVED = "received"
 ASKED = "asked"
 APPLIED = "applied"

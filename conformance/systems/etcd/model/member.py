@@ -5,8 +5,6 @@ or message, and exports the state again. A crash keeps only what was synced to d
 reported to the client (client.py), which checks it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

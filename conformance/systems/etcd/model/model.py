@@ -5,8 +5,6 @@ properties (properties.py). A *budget* limits how often an event, such as a cras
 docstring lists the events and the abstractions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ an acknowledgement of index 5 for term 2 from member 2, commits up to index 5, a
 2 (...)".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Narrated, Step

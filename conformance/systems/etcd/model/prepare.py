@@ -4,8 +4,6 @@ The members' own code runs here once, with all messages delivered in order. So t
 interleavings of bootstrapping and of the first election.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.etcd.model.member import NOW_MS, compute_first_id
 from kubeproof.impl.etcd.encoding import encode
 from kubeproof.impl.etcd.member import Member, MemberOptions

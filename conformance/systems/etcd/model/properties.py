@@ -7,8 +7,6 @@ two components is called with every pair of local states, and is true for the pa
 The *witnesses* at the end guard against a vacuous pass: for example, some restart must really replay the log.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.explore.system import Local, Property

@@ -7,8 +7,6 @@ The specification knows what a member has ever applied, which the member forgets
 each history that leads to it, and each such pair is checked.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from functools import cache

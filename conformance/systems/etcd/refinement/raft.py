@@ -7,8 +7,6 @@ A new cluster starts in term 1, with a committed entry for each member. The spec
 terms and indexes are counted from there.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache, partial

@@ -4,8 +4,6 @@ These bugs can be injected into the reference (docs/generated/bugs.md). The tabl
 checks would find them. Any change to the simulation's random draws can make a seed obsolete.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -7,8 +7,6 @@ Most responses are checked later, in the recorded history. Two properties are ch
 NOSPACE (`quota_kept`), and a lease that is never renewed runs down (`lease_runs_down`).
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES

@@ -4,8 +4,6 @@ Clients, watchers and the administrator use it to find a running member, and to 
 checker. It also holds what they know together, such as the last compaction, and the violations that they notice themselves.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 

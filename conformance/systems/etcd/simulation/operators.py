@@ -4,8 +4,6 @@ At random it defragments a member, transfers the leadership, or adds, updates an
 NOSPACE, and then compacts, defragments and disarms it. Some documented bugs of etcd occur only during such operations.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

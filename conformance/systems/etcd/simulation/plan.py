@@ -4,8 +4,6 @@ They determine a simulation completely. They are stored in the header of its Run
 the command line and the header are validated here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ clients conflict, and every written value is unique, so that the checker can tel
 favours edge cases at which etcd has had bugs, such as a compaction exactly at the revision of a deletion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.impl.etcd.requests import Request, Response

@@ -5,8 +5,6 @@ have expired, and all requests for watch progress must have a response. Unlike t
 inside the members.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.simulation.watchers import Watcher

@@ -5,8 +5,6 @@ while faults happen; then all faults end, and the cluster converges. Finally the
 (../histories), and the members are compared (rest.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from itertools import starmap

@@ -5,8 +5,6 @@ cases: it moves between members, stops reading for a while, requests progress no
 just compacted and future revisions. All responses are recorded for the history checker (../histories).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 They have requests that the clients of a Run never send, such as puts that keep a value, and compares over a range.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 from itertools import count

@@ -4,8 +4,6 @@ The revision of a restored store is that of its next response. Client N and watc
 lists all keys. Only revisions are compared: the keys and values of all writes have one name, as `mvcc` is about those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import groupby

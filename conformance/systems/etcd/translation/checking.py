@@ -1,7 +1,5 @@
 """Reads recordings of etcd for `kubeproof check --spec mvcc`, `watch`, `lease` and `backup`, and checks their translation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path

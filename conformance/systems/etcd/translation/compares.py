@@ -1,7 +1,5 @@
 """Evaluates the conditions of transactions on given records. The specification decides whether those are the newest."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.etcd.histories.exchanges import Compare
 from kubeproof.conformance.systems.etcd.histories.operations import Condition, Pair
 from kubeproof.conformance.systems.store.recorded_responses import recorded

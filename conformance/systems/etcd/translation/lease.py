@@ -7,8 +7,6 @@ Then it is the real time since the call of its last grant or keepalive. A member
 The specification has only one lock. So each handover of a lock is a run of its own, with its two leases.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

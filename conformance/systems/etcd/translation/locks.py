@@ -4,8 +4,6 @@ A transaction takes a lock if it finds a key absent, and puts it with a lease. I
 changed the key since, the first lease must have ended.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from itertools import groupby, pairwise

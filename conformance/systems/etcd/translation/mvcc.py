@@ -4,8 +4,6 @@ Each response is taken at its word. Its header says whether it has made a revisi
 a key that is missing is read as absent. What the specification lacks, such as the order of pairs, only becomes a gap.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from typing import Any, NoReturn

@@ -4,8 +4,6 @@ An operation belongs to the revision in its response. If a higher one had been r
 the specification rejects it. Nothing orders a compaction among concurrent reads, so it comes last, and they come first.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from itertools import accumulate

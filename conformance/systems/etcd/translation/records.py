@@ -1,7 +1,5 @@
 """Keeps the records that the translated steps have written, from which later steps take what a response does not say."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Finds what a revision has changed if no response says so, as after a timeout, or when a lease has expired."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

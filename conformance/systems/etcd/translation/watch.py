@@ -5,8 +5,6 @@ its header. A response with only that revision is the notification of a synced w
 No client can tell why its watcher has fallen behind, so the translation lets the stream end and resume there.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence

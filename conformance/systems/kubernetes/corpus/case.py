@@ -4,8 +4,6 @@ An object is named as `Pod/web-0`. One with a generated name is `Pod/web-~2`, th
 of a case have placeholders for whatever differs between runs, which normal_form.py lists.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal

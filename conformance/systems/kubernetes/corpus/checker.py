@@ -1,7 +1,5 @@
 """Checks recordings of cases against the reference, for `kubeproof check` and the main job."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.reading.format import Conclusion
 from kubeproof.conformance.run.results.details.check import CheckDetails

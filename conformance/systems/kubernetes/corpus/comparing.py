@@ -1,7 +1,5 @@
 """Finds the first difference between two runs of a case, and between a recording and the reference."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from hashlib import sha256

@@ -3,8 +3,6 @@
 Only the components of a family run, so whatever changes is their work or the case's. The cluster is the same for all families.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 from zoneinfo import ZoneInfo

@@ -1,7 +1,5 @@
 """Reads and writes recordings of cases. They are `kubernetes-answers` files whose header has `"of": "corpus"`."""
 
-from __future__ import annotations
-
 import gzip
 from collections.abc import Iterator, Sequence
 from pathlib import Path

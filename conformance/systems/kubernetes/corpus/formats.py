@@ -3,8 +3,6 @@
 The checker is imported only when such a file is opened, which keeps startup fast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.limits import Limits

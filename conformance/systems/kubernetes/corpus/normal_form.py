@@ -14,8 +14,6 @@
 | `{minute 1}` | the minute after the one in which the case began, as the name of a CronJob's Job has it |
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from bisect import bisect_right

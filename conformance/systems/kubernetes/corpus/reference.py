@@ -1,7 +1,5 @@
 """Runs a case on the reference, with a simulated clock."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

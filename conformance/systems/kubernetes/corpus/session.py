@@ -4,8 +4,6 @@ The owner of a session calls `begin`, `perform` for each action, and `observe` a
 for each write to an object of the case, and `note_event` for each Event. It makes the API server forbid what `refusal` names.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Writes a case as the steps that a user would take."""
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Iterator
 

@@ -9,8 +9,6 @@ Its only faults are `crash`, `pause` and `partition`. It has no kubelets, no tim
 `no_lost_pod`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any

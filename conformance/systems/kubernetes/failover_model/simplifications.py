@@ -14,8 +14,6 @@ The manual's table is made of `SIMPLIFICATIONS`, and tests/conformance/systems/k
 looks for differences that are not declared here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.run.text.english import join_with_and

@@ -1,7 +1,5 @@
 """Gives the answer for one path to a hazard, whether a search has found it or a user has taken it by hand."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec.structs import replace

@@ -15,8 +15,6 @@ A partition that is shorter than these times can still lose a response, which th
 `stranded_pod`, the time is when Kubernetes has done everything that it will do. The pod itself is unreachable from the start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 One run that heals says nothing about another way to the hazard, or another order of the later steps.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import numpy as np

@@ -5,8 +5,6 @@ ReplicaSets and Jobs, and for the pods on a node. They do not apply with a plant
 Indexed, is scaled or is a work queue.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Combines the answers of several paths or searches: every cause, the largest harm, and the worst end."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from math import inf
 

@@ -3,8 +3,6 @@
 A fault is a cause if one of its edges starts in a state that needs no fault, and ends in one from which the hazard needs none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import cast

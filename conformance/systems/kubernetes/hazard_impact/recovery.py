@@ -10,8 +10,6 @@ The time to heal is an estimate, which adds a former leader's renew deadline, a 
 pod. For any size, the theorems guarantee a recovery only with the resync.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

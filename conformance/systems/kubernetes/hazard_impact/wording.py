@@ -1,7 +1,5 @@
 """The sentences of an answer. The terminal, the report and the page for stepping all show these."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@ simulation, the clock jumps to the next timer whenever all components are idle. 
 minutes costs no real waiting.
 """
 
-from __future__ import annotations
-
 from collections.abc import MutableSequence
 from random import Random
 

@@ -5,8 +5,6 @@ each one that has work, round after round, until all are idle. It needs an API s
 supplies the clock, which may be real or simulated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import islice
 from math import inf

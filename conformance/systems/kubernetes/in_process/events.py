@@ -4,8 +4,6 @@ The store knows only keys under `/registry/` and their bytes, while rules need t
 after. `ReportingServer` passes each event of its store through a `Decoder`.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write, identify_actor
 from kubeproof.impl.apiserver.messages import Request

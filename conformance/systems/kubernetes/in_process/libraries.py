@@ -4,8 +4,6 @@
 passes `LIBRARIES`. The package google-re2 is imported only when the first pattern is compiled.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from kubeproof.impl.apiserver.libraries import Libraries, Pattern

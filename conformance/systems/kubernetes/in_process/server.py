@@ -4,8 +4,6 @@ Rules must know who changed an object, but the store's events do not say so. `Re
 serving, and reports each resulting event as a `Write` that carries this request and its sender.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Tells whether files and folders have the same content in two trees, without rendering them."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterable, Iterator

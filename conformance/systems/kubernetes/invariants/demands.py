@@ -4,8 +4,6 @@ A *guard* is an invariant about built-in kinds of which the manifests have no ob
 kind has no schema that could tell a misspelt name from an absent one, so it must have objects.
 """
 
-from __future__ import annotations
-
 import fnmatch
 from collections.abc import Iterable, Iterator, Sequence
 

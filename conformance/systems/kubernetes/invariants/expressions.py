@@ -4,8 +4,6 @@
 advance which kinds it must supply, and a misspelt kind is an error instead of a vacuous pass.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Under has(), a misspelt field would be absent for ever, and nothing would fail. 
 expressions that work on JSON, such as `"tls" in i.spec` or a list of Deployments and StatefulSets, and misses all that follows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.run.settings.names import suggest_similar

@@ -1,7 +1,5 @@
 """Recognizes expressions that further pods cannot make false, so that it is enough to evaluate them for the fewest pods."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import PODS, READY_PODS, name_operation, name_variable
 from kubeproof.conformance.systems.kubernetes.invariants.invariant import Invariant
 from kubeproof.impl.apiserver.cel.syntax import Node

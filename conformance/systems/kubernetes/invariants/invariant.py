@@ -1,7 +1,5 @@
 """Defines the Invariant: a user's expression in CEL, what it reads, and to what it applies."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The kinds that an invariant can read: those of a search, and in manifests any other, whose objects are read as written."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from difflib import get_close_matches

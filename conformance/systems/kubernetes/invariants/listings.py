@@ -9,8 +9,6 @@ search can leave out the other workloads, and the steps of deleted pods. Guards 
 matter how they are phrased. Whatever is not recognized counts as read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple

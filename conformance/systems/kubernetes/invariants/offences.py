@@ -5,8 +5,6 @@ with the objects and the parts of them, such as a container, for which it fails.
 distance of its sides. Both are in the code of a finding, by which `is_no_worse` compares it with those of another version.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

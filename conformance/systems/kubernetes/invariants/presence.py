@@ -4,8 +4,6 @@ Most expressions are true of an empty list, so such an invariant would hold what
 before they count it as checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.run.results.demands import Demand, DemandKind

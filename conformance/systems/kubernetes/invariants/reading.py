@@ -1,7 +1,5 @@
 """Reads invariants from a configuration, or from `--always` and `--eventually`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace

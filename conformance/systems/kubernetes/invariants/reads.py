@@ -10,8 +10,6 @@ A test for presence, such as `has(p.metadata.annotations)`, reads that field but
 empty a whole list or map must name that list or map, and not only the entries that it omits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import lru_cache

@@ -5,8 +5,6 @@ on them, and would then hold for no better reason than the omission. So each sea
 which of them an invariant reads before it decides that invariant. The manual's tables are made of the same declarations.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

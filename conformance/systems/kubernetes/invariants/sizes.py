@@ -1,7 +1,5 @@
 """Says how an invariant depends on the number of replicas, and so at which sizes of an autoscaled workload to check it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import (

@@ -8,8 +8,6 @@ copied from a cluster. `managedFields` are dropped from the kinds that get defau
 autoscaler, a rule is evaluated at both limits, and at up to 1,000 sizes between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase

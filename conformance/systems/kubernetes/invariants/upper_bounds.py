@@ -4,8 +4,6 @@ One more pod can make such an invariant false, but never true. So if it holds wh
 of them are gone. Whatever is not recognized is no upper bound.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from kubeproof.conformance.systems.kubernetes.invariants.expressions import PODS, name_operation, name_variable, split_loop

@@ -5,8 +5,6 @@ is not renewed needs no object. It is no violation: Kubernetes sets no deadline,
 log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 

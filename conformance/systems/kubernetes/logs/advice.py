@@ -4,8 +4,6 @@ Not every violation is a bug: Kubernetes allows, for example, that two scheduler
 the logs show two, which the rules decide. So such a property has one advice for a hazard, and one for a plain violation.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.run.reading.format import TraceFinding

@@ -8,8 +8,6 @@ A response without a resourceVersion, such as a 404, has only its timestamps. It
 by more than the clocks may differ. check.py drives this class, and verdicts.py reads its findings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache, partial
 from itertools import chain, zip_longest

@@ -4,8 +4,6 @@ Logs are of one cluster if they share such a name and a time. The name alone doe
 flags, so a cluster that is set up again has the same, and two excerpts of one audit log would hide the writes between them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress

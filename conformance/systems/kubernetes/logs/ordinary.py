@@ -15,8 +15,6 @@ The checks of etcd's logs allow for these cases:
   in term 1, it has lost its disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 
 from kubeproof.conformance.run.reading.format import CheckedTrace

@@ -4,8 +4,6 @@ Most properties need the bodies of requests and responses, which many audit poli
 logs could not decide, verdicts.py gets from here the `level: RequestResponse` rules to add to the policy, as YAML.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Container, Iterable
 from typing import NamedTuple

@@ -5,8 +5,6 @@ claim, and a write that seems to break it is a gap. The result also gets the acc
 timeline, advice on each violation, and suggestions for the audit policy.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

@@ -9,8 +9,6 @@ A log grows without bound. A normalized state therefore keeps only the latest ob
 clients mark their copy as stale as soon as a later one exists (see `normalization`).
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field

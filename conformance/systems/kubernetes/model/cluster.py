@@ -5,8 +5,6 @@ example in `clusters/` is a function that builds one for the selected `Bugs`, an
 explorer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ a separate step, so the explorer also tries every action on a stale cache. Each 
 between watches. The controller manager (`manager`) and the scheduler (`scheduling`) share these helpers.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Generator, Iterator, Sequence
 from typing import Any

@@ -9,8 +9,6 @@ When one step makes more changes than the bound on lag allows, some of them are 
 never happen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from dataclasses import dataclass, field
 from itertools import product

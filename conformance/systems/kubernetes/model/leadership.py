@@ -8,8 +8,6 @@ partitioned. A candidate then waits out the lease duration within a single step.
 clocks permit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterator
 from dataclasses import dataclass
 from functools import cache

@@ -5,8 +5,6 @@ or a kubelet. Its steps are to start and list, to observe one watch event, to sy
 step restores the `Workers` of `impl/client` from an immutable state, runs them, and exports their state again.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass

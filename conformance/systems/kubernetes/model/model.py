@@ -5,8 +5,6 @@ property to the explorer's form. Its parameters are the sizes and options of `ku
 `describe` summarizes states for counterexamples.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace

@@ -5,8 +5,6 @@ observes the deletion of pod web-1; then creates pod web-2". It finds the writes
 after the step, and words them with `objects.sentences`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any

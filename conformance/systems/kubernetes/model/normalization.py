@@ -5,8 +5,6 @@ api.py). A component that caches an older state, or a deleted object, must there
 made, before its informer delivers it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from functools import cache

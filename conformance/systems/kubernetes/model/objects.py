@@ -4,8 +4,6 @@ The builders return the requests that create minimal nodes, pods and workloads, 
 new_node("a"), new_pod("p"))`. The functions at the end help to write the clusters' properties.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

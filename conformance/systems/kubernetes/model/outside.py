@@ -5,8 +5,6 @@ kept apart from the controllers' memory. `Machines` and `Clouds` convert between
 values that the explorer needs. `SharedOutside` shares such a value between several components.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from typing import Any, NamedTuple

@@ -8,8 +8,6 @@ A running generator cannot be hashed or copied. But a step is deterministic, so 
 from its start. This also lets a write be delayed while other components run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Hashable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 

@@ -6,8 +6,6 @@ response can be lost, a watch can break, and the process can crash. Each step re
 exports it again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

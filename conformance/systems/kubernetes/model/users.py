@@ -5,8 +5,6 @@ stands for a person with kubectl, or for a component whose logic is not being te
 the clusters in which timeouts matter.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

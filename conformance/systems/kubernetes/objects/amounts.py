@@ -5,8 +5,6 @@ to integers, which are exact and faster to add than the fractions of `fields.par
 500_000_000}`.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_sidecar, items, parse_amount

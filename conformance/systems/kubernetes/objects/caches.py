@@ -9,8 +9,6 @@ The callers have the evidence, and decide what a possible cache means: a specifi
 a hazard excuses it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import product

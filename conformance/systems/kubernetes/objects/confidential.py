@@ -5,8 +5,6 @@ Results get shared, for example as CI artifacts. So an object, a part of one, or
 `<hidden 1>`. `conceal` does so for a single value. docs/command-line.md says what is hidden, and which files are exempt.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, b64encode

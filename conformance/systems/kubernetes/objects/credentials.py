@@ -4,8 +4,6 @@ A message or a configuration file has no fields whose paths would tell what is c
 run/text/credentials.py, a container that a program has printed can be recognized, and so can the value of a rejected flag.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

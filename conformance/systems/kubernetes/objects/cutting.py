@@ -1,7 +1,5 @@
 """Cuts a message of a log where something confidential may start that confidential.py cannot delimit."""
 
-from __future__ import annotations
-
 import re
 
 CREDENTIAL_WORD = r"(?i:pass(?:word|wd|phrase)|secret|token|credentials?|cookie|\b(?:auth|pwd)\b)"

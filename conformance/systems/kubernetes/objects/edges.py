@@ -5,8 +5,6 @@ So a cut can separate a write from the reactions to it: at the start the log the
 rules about controllers and the explanation of writes both ask here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from math import inf
 from typing import NamedTuple

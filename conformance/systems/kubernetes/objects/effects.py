@@ -7,8 +7,6 @@ its argument if that has the effect already.
 Patches are not applied here. The reference does that with the schemas of impl/, with which the rules must share no code.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

@@ -7,8 +7,6 @@ field, and many a missing object.
 matching, for example, could not find a mistake in it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from datetime import datetime

@@ -4,8 +4,6 @@ An omitted edit looks like no edit, so the right reaction to it looks wrong. The
 writes both ask here before they rely on an object that has no logged change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from math import inf
 from typing import NamedTuple

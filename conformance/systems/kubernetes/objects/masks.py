@@ -3,8 +3,6 @@
 Controllers copy most such values without reading them, so a mask usually leaves only the comparison of its own field open.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache

@@ -4,8 +4,6 @@ Kubernetes cannot store one, but another implementation may serve it. What it me
 guarded (partial.py): only a check that reads it is void.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 

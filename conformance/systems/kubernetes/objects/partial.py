@@ -4,8 +4,6 @@ A rule or a sync of the reference is deterministic. If it has read no unknown fi
 there. So both run on an object that has stand-ins in its unknown fields, and that reports when one of these is read.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from itertools import product

@@ -4,8 +4,6 @@ Most workloads do not report such a rejection, and no change of a quota ends the
 that the quotas of a namespace have ever had: the limit of a resource, minus its usage. Scopes are ignored, which can only excuse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 

@@ -4,8 +4,6 @@ Objects are JSON dictionaries, which cannot be hashed. A `Ref` stands for one in
 "Deployment web" in messages.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 Json = dict[str, Any]

@@ -5,8 +5,6 @@ A reader wants "the scheduler binds pod web-1 to node-2", not an HTTP request or
 one (bind, scale, cordon, adopt), and otherwise list the changed fields. `compose_sentence` joins the clauses of one step.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from functools import cache

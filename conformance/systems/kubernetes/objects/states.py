@@ -8,8 +8,6 @@ number. So a write costs the same however many objects there are.
 returning a wrong result.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence, Set
 

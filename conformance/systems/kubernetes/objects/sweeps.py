@@ -4,8 +4,6 @@ They decide on all pods of a node at once. Their rate limit then spreads the req
 late one rests on a cache that is far older than the usual lag. The rules and the reference both ask here.
 """
 
-from __future__ import annotations
-
 from math import inf
 
 SWEEPERS = ("node-controller", "pod-garbage-collector")

@@ -7,8 +7,6 @@ Owner references rest on uids. So the cause is reported once, and those that it 
 - The scheduler and the kubelets follow no owner references.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads the message that the scheduler writes into the condition PodScheduled of a pod for which no node fits."""
 
-from __future__ import annotations
-
 
 def shorten_scheduler_message(message: str) -> str:
     """Return why no node fits, without what the scheduler says about its attempts to make room."""

@@ -5,8 +5,6 @@ cost more than checking it. So checkers validate their inputs after one of `fiel
 invalid input, and with valid ones the exception is a bug of kubeproof, which they raise again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ written only once. `identify_actor` derives the writer's name, such as "replicas
 request.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any, NamedTuple

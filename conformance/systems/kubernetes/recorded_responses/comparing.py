@@ -5,8 +5,6 @@ reports a difference with its line, its place, and the value of each side. `Comp
 something was actually compared, so that an empty recording cannot pass.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

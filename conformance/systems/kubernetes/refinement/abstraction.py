@@ -9,8 +9,6 @@ A mapping does not depend on which system has made the writes: store.py, scripte
 them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ status. The mapping (see abstraction.py) attributes it to the next created objec
 fails.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_address
 from typing import NamedTuple

@@ -8,8 +8,6 @@ consistent list must contain everything that was written before. A client that n
 have observed all writes up to it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@ A Deployment only shrinks a ReplicaSet, which deletes a pod some time later. In 
 numbers them from 0. It derives the actions of a step by comparing pods and reductions before and after it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import cached_property

@@ -10,8 +10,6 @@ Requests to the cloud are complete when the controller's step ends. Whether an i
 when the deletion of its node is sent.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any, cast

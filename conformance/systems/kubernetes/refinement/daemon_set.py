@@ -8,8 +8,6 @@ A template is named by its generation, which each pod has as a label. So after a
 count as outdated, although the controller recognises them by their hash.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@ finalizers and the node of a pod. A write is a read, a transaction, its delivery
 at one member. The specification has one revision for each write, so the writes are numbered in their order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple
 

@@ -1,7 +1,5 @@
 """Reads Services, pods and the writes of EndpointSlices in the terms of models/endpoints, for the mappings of all systems."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from ipaddress import ip_network
 from itertools import product

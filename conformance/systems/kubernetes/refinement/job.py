@@ -10,8 +10,6 @@ that state and the requests in flight, and append the actions that justify each 
 This module serves scripts and real writes. failover_model/jobs.py adds requests that fail or arrive late.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

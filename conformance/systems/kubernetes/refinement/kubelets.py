@@ -7,8 +7,6 @@ A kubelet's final DELETE of a pod asserts that the containers have stopped. That
 and assumed in the step of the API server that receives it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cached_property

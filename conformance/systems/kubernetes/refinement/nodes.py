@@ -7,8 +7,6 @@ An eviction is checked in two steps. The controller's step shows that it has nei
 period. So if the API server's step finds one in the store, it is unobserved, which breaks the hypothesis `prompt_watches`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from fractions import Fraction

@@ -11,8 +11,6 @@ For liveness, the garbage collector's own steps are mapped too. Its local state 
 has yet to observe. Its cache plus its pending watch events also give the stored objects.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace

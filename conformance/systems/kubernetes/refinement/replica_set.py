@@ -9,8 +9,6 @@ Pods are identified by name, which the explored clusters do not reuse. A step om
 cache, since no guard counts them.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace

@@ -11,8 +11,6 @@ others are queued or parked as unschedulable. From the API servers it reads whic
 exist. A request gets its response within the step that sends it, so none is in flight when a scheduler starts.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

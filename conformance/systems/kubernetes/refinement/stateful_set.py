@@ -12,8 +12,6 @@ When all informers of a script have caught up, the mapping declares the work que
 work is left, which detects a lost wake-up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple

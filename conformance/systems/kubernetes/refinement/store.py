@@ -6,8 +6,6 @@ mapping, and then has it map the new writes. A request is served within one step
 request, or to what others do in between.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from functools import cache

@@ -5,8 +5,6 @@ objects, and as if it had arrived at once. The ReplicaSet controller may act on 
 observedGeneration. The subclasses in scripted/surge.py and failover_model/surge.py replace these assumptions by the real caches.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from math import inf

@@ -1,7 +1,5 @@
 """What the mappings of scripts, of the failover model and of logs to models/taint_eviction have in common."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, items
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal
 

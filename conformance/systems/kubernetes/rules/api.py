@@ -5,8 +5,6 @@ one rule (see rule.py). Those that parse request bodies run only in scripts (scr
 known. The others need only stored objects, so they also check simulations and logs.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ RBAC grants a whole object or its whole status, although the fields belong to se
 add a condition to a pod, whose phase only the kubelet knows. `WRITABLE` has each component's share.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any

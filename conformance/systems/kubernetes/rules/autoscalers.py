@@ -5,8 +5,6 @@ documentation, and compare it with what the controller writes. All but the first
 scripts (scripted/scripts/autoscalers.py), which put the metrics into the annotation `kubeproof.io/usage`.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from functools import partial
 from math import ceil, floor, inf

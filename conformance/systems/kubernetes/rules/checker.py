@@ -5,8 +5,6 @@ inputs it can supply (a log, for example, does not show the state of the cloud),
 `describe` turns a violation into a sentence for the user.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from functools import cache
 from importlib import import_module

@@ -5,8 +5,6 @@ use. Most rules therefore compare API objects with the simulated cloud in `histo
 is checked after each call that changes the cloud (see rule.py).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from contextlib import suppress

@@ -5,8 +5,6 @@ creates, and keep its informer cache equal to the store. To test the second, scr
 BYSTANDER annotation, and finalizers, labels, taints and owners with the FOREIGN prefix.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

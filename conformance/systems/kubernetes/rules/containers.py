@@ -6,8 +6,6 @@ scripts (scripted/scripts/kubelets.py), where the name of an image, such as "han
 behaves.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import inf
 

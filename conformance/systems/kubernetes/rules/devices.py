@@ -5,8 +5,6 @@ The controller of claims creates them from templates, and releases them when the
 so these rules check only real components.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

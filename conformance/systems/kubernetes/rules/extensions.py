@@ -5,8 +5,6 @@ effects. So they run only in these scripts. Their custom kind Widget has its siz
 in `spec.length` in v2.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, labels, name

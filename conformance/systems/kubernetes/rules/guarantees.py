@@ -7,8 +7,6 @@ The canonical id, the key in ALIASES, is that of the specification in models/, o
 docs/generated/properties.md lists all guarantees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 ALIASES = {

@@ -7,8 +7,6 @@ A controller may act on a stale informer cache. So most rules define an inner `c
 accept the write if it passes for any version that the cache could hold (`any_of`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

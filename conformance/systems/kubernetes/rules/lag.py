@@ -1,7 +1,5 @@
 """Tells whether an unusually stale cache explains a write that breaks a rule. Kubernetes sets no limit to the lag of a watch."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Sequence
 from contextlib import suppress

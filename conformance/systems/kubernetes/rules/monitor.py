@@ -5,8 +5,6 @@ monitor reports every mismatch instead of stopping at the first. The API server 
 in a rule is a bug of kubeproof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from kubeproof.conformance.systems.kubernetes.objects.history import History

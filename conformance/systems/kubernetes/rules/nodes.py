@@ -5,8 +5,6 @@ early restarts healthy workloads, and never acting leaves them down. So the rule
 justified and rate-limited, and the `@converged` rules check that it did happen in the end (see rule.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from ipaddress import ip_network

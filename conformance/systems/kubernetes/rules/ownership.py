@@ -7,8 +7,6 @@ few rules cover other derived objects: the defaults of a namespace, aggregated C
 An object is "being deleted" while it has a deletion timestamp, and "removed" once it has left the store.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from math import inf

@@ -8,8 +8,6 @@ the decorator `_filter`, which turns a filter into a rule (see rule.py), reports
 state and in every cache that the scheduler could have had.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import partial, wraps

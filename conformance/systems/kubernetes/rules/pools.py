@@ -7,8 +7,6 @@ placement.py and api.py take those of a complete history, and logs/rules/pools.p
 Where an object does not tell what it uses, it counts with the least that it can use. So a shortage is always certain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial, reduce
 from ipaddress import ip_address

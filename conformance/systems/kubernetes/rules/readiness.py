@@ -5,8 +5,6 @@ Endpoints and the EndpointSlices must agree with the pods. The rules (see rule.p
 of trusting what the controllers report.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from math import inf

@@ -7,8 +7,6 @@ A controller may act on a stale informer cache. So a rule accepts a write if any
 The controller must still account for its own acknowledged creations and deletions, as upstream's "expectations" do.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

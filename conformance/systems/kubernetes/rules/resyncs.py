@@ -8,8 +8,6 @@ Kubernetes itself leaves a few changes to a resync, and RELEASED_GAPS excuses th
 Kubernetes 1.34, in the files below pkg/controller.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import takewhile
 from typing import NamedTuple

@@ -11,8 +11,6 @@ In a log, a query for missing objects ends a rule. So a rule reads objects only 
 independent demands with `all_of` or `for_all`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from operator import call
 from typing import Any, Literal, NamedTuple

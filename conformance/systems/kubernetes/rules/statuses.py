@@ -4,8 +4,6 @@ replicas.py and identities.py check the status of a workload that is complete. B
 Only `kubeproof conform` knows that a controller has then finished its work, so these rules run only there.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

@@ -5,8 +5,6 @@ These say what users rely on, and Kubernetes breaks each of them. So only `kubep
 of a test (conform/true_state.py), where a hazard can name the cause (conform/known_flaws/hazards/true_state.py).
 """
 
-from __future__ import annotations
-
 from functools import partial
 from math import inf
 

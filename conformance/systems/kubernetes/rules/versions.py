@@ -4,8 +4,6 @@ Each decorated function is one rule (see rule.py). They read all earlier writes 
 checked for the same in logs/rules/.
 """
 
-from __future__ import annotations
-
 from itertools import takewhile
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, name, uid

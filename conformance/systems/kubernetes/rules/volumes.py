@@ -5,8 +5,6 @@ pod the data of another, or deletes data that is in use. Each decorated function
 disks check the storage driver of the reference's simulated cloud, and run only in scripts.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import (

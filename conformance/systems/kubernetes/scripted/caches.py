@@ -4,8 +4,6 @@ Specifications describe what a controller has cached and whether its key is queu
 execution.py attaches a snapshot to each step, and the mappings in refinement/scripted/ read it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Words the calls to the cloud, for the steps of a counterexample."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.impl.cloud import calls
 

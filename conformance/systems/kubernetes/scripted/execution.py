@@ -9,8 +9,6 @@ The given faults are injected at their points. Each point after the last of them
 starts further executions with one more fault.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ there. Each execution (execution.py) is run once, and cached. `model` is the ent
 script's rules into properties.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property

@@ -5,8 +5,6 @@ They fill in minimal valid defaults, so that a script states only what matters t
 language, many are named after what they build.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ It returns a start function for each instead of a running process, because execu
 injected crash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -8,8 +8,6 @@ Each key is reconciled with its controller's real cache and memory, but writes g
 are derived from the objects here, not by the controller's event handlers, since those are what is being checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial

@@ -1,7 +1,5 @@
 """Runs a script again up to one of its steps, and tells where each step ends (`Retaking` of explore/system.py)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Any

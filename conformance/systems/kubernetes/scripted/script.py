@@ -8,8 +8,6 @@ controller's reaction, and then checks the final state.
 Scripts are only data. execution.py runs them, and injects further faults.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass

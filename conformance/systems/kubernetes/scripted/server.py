@@ -5,8 +5,6 @@ history that rules read, and lets execution.py interleave other requests between
 also calls the script's stand-ins for webhooks, and can let its watch cache lag.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any

@@ -5,8 +5,6 @@ into rounds, each with an optional fault and a final convergence. The seeds are 
 script. The moves here stand in for kubelets and users; scripts add their own.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from random import Random

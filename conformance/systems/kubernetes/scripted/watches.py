@@ -4,8 +4,6 @@ execution.py wraps each watch of a script in a `Connection`. While that has a fa
 cache goes stale. The kind of fault decides what happens on recovery.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import takewhile
 

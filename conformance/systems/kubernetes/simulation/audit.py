@@ -4,8 +4,6 @@ recording.py writes these events to the simulation's trace. The checker of real 
 therefore check a simulation, too.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

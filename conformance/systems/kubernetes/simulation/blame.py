@@ -4,8 +4,6 @@ Some violations come without a line: a check may know only the actor, or only th
 searches the trace backwards, for the last request of that actor or the last write to an object of the finding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from math import inf
 

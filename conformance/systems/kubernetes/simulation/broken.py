@@ -5,8 +5,6 @@ A property counts as holding only if the run has exercised it: without a binding
 safety.py, renewals.py and the shared rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.run.results.findings import Finding

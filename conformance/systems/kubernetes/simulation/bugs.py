@@ -7,8 +7,6 @@ Some of the bugs are still in released Kubernetes. `NOT_GUARANTEED` derives from
 report as holding.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.impl.control_plane.bugs import RELEASED_NAMES

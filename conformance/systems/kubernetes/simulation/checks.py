@@ -13,8 +13,6 @@
 The checks only observe, so they change no run. A forked process inherits their state, and checks only what follows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ The checks of responses (responses.py) and of watches (watches.py) compare what 
 `History` of the rules, it forgets nothing, and it is indexed by revision.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Sequence

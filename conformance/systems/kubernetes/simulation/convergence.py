@@ -5,8 +5,6 @@ A simulation polls `find_convergence_problems` until it yields nothing, or until
 and the etcd members and the API servers' watch caches agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from operator import attrgetter
 

@@ -13,8 +13,6 @@ A leader that keeps writing although it has had the time to step down is no haza
 With `--bug`, the simulation uses a stricter cluster by default, in which there is never a second active leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from math import inf
 from typing import Any, NamedTuple

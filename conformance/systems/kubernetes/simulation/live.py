@@ -14,8 +14,6 @@ others:
 - `stop`: the server exits. A Run of real clients without this event cannot be replayed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

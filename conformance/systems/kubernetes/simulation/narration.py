@@ -4,8 +4,6 @@ The trace consists of audit events, watch events and faults, whose JSON is too l
 instead, such as "... observes the deletion of ..." or "the fault partition hits the cluster for 12 s".
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

@@ -4,8 +4,6 @@ A `Plan` determines the whole run. It is stored in the header of the trace, so t
 module validates a plan from either source, the command line or a header, and puts its lists in a canonical order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 

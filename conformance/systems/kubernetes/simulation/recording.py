@@ -5,8 +5,6 @@ The trace is a Run of the system `kubernetes`, with the same kinds of record as 
 `Recording` observes the API servers, so it has the hooks for the checks that run during the simulation, too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any

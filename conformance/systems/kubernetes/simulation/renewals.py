@@ -7,8 +7,6 @@
 Both concern rejected or missing requests, which leave no write in the store for the ordinary rules to check.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from msgspec import json

@@ -8,8 +8,6 @@ A trace may have placeholders instead of confidential values. A difference that 
 inconclusive, and not as a mismatch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from itertools import tee
 from typing import Any, Protocol

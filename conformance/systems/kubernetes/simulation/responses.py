@@ -13,8 +13,6 @@ Kubernetes keeps these, since it repeats no write of which it does not know the 
 if it had no connection to send it on (etcd, client/v3/retry.go, isSafeRetryMutableRPC).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ What a workload needs beforehand is sent when it is constructed, and the rest by
 responses, so the users only retry until they know each outcome.
 """
 
-from __future__ import annotations
-
 import json
 from abc import ABC, abstractmethod
 from functools import partial

@@ -7,8 +7,6 @@ with the change when the first etcd member applies that.
 It also tells the rules how stale a cache and how skewed a clock may be, so that they tolerate what the faults explain.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Mapping, Sequence
 from itertools import pairwise

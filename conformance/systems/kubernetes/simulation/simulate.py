@@ -6,8 +6,6 @@ all faults are healed, and the cluster must converge within 180 s.
 checks.py has the cluster with its checks. This module adds the users and the faults, and turns the findings into a result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from math import inf

@@ -5,8 +5,6 @@ the member sends its response, even if that is lost. What the members have commi
 without a response have taken effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

@@ -5,8 +5,6 @@ for a real cluster. recording.py adds these lines to a simulation's trace, so th
 informer observed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any
 

@@ -5,8 +5,6 @@ the resourceVersion at which a watch resumes, its events are exactly the committ
 component must resume where its last watch has ended, so that its cache neither skips a change nor goes back.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name

@@ -4,8 +4,6 @@ A deadline counts from the start of a Job, and only a working controller enforce
 the search assumes that no outage lasts as long.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import UTC
 from functools import cache

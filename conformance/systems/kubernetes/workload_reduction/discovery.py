@@ -1,7 +1,5 @@
 """Finds the workloads that the model of failover can search among a user's objects, and accounts for all other owners of pods."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 

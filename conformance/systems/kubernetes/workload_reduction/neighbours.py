@@ -1,7 +1,5 @@
 """Finds what other workloads can do to the pods of a workload. The model has one workload at a time, and so lacks all of it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects import fields

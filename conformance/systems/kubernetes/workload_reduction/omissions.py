@@ -4,8 +4,6 @@ No search shows that one of these properties holds for that workload. A guarante
 `unknown`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.failover_model.checks.properties import CONVERGES

@@ -4,8 +4,6 @@ A smaller workload keeps what decides its steps: whether it may surge and may la
 and whether a node is free for one more pod. All else is dropped, so most workloads of a chart become equal, and share a search.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

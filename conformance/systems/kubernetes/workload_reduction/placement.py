@@ -4,8 +4,6 @@ If the cluster has ample capacity, the model gets two nodes, and a pod without p
 gets one node for each pod.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

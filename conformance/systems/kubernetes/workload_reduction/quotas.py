@@ -1,7 +1,5 @@
 """Works out how many further pods of a workload the ResourceQuotas of its namespace admit. The model has the tightest limit."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

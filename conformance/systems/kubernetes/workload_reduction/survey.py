@@ -5,8 +5,6 @@ it finds can happen, but it proves no absence, and has no verdict. Most workload
 are saved, so that those commands need no search; `python -m tools.surveys` writes them, and tests repeat the searches.
 """
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 A deviation is only an observation. Commands report one without a gap as a finding.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """The addresses that Endpoints and EndpointSlices have listed for each pod, which tell about pods that the logs never show."""
 
-from __future__ import annotations
-
 from bisect import insort
 from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator

@@ -4,8 +4,6 @@ It counts syncs of the reference and not seconds, so a verdict does not depend o
 would prove something. The others have a small budget of their own, so that gaps in a recording cannot starve it.
 """
 
-from __future__ import annotations
-
 FREE_SYNCS = 5
 """Each write may try so many syncs, even when the budget is spent."""
 

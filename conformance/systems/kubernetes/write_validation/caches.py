@@ -5,8 +5,6 @@ one of these at a time. A watch delivers a collection in the order of its revisi
 can go. Different collections lag independently.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from math import inf

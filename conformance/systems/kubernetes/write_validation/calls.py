@@ -4,8 +4,6 @@ The log checker makes a `Call` of each audit event. Bodies are None where the so
 audit policy. `Settings` says what else is known about the recording.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

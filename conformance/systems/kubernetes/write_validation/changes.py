@@ -4,8 +4,6 @@ A patch leaves what it does not name. Without a body, the subresource still boun
 they are. A built-in controller is taken to update only the fields that it is responsible for.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ Two writes are equal if they have the same effect. So this ignores what an API s
 status, and applies patches and defaults first. It also ignores what no two runs share: times, messages, and the order of sets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

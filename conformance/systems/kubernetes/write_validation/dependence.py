@@ -10,8 +10,6 @@ before and after, too. If the known objects alone give those, no further ones ar
 The values are a sample. So a remaining difference keeps the property from holding, but does not prove a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from itertools import islice, takewhile
 from math import inf

@@ -4,8 +4,6 @@ objects/effects.py has the effects that the rules need, too. This module reads t
 reference does. versions.py uses it to continue the history of an object, and comparison.py to compare patches by their effect.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 from typing import Any

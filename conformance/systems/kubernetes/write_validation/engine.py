@@ -7,8 +7,6 @@ is taken in overlapping segments, so that memory grows with the cluster and not 
 Only the last 40,000 to 65,000 requests are kept, so beyond about 500 writes a second any object may have unlogged versions.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing

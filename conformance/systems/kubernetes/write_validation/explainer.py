@@ -22,8 +22,6 @@ These doubts keep an unexplained write from being a violation:
 - The write depends on a flag, or on a state inside the controller, that logs do not show.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress

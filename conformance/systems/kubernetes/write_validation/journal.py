@@ -4,8 +4,6 @@ Such a *journal* is complete, unlike an audit log. It has each change of the sto
 test. Changes by others become calls that show the resulting object, so that nothing about them has to be inferred.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any

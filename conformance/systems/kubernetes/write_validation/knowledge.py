@@ -5,8 +5,6 @@ fields that changes.py names. `spread_knowledge` does so for all versions of an 
 logs/snapshots/origins.py for the start of the logs. Whether writes may be missing from the logs is for the callers to decide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from math import inf

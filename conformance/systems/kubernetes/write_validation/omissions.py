@@ -5,8 +5,6 @@ write at both ends of that time, from objects that have not changed, and the las
 A deviation is never a violation, since a recording cannot show that the write would not have come later.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence

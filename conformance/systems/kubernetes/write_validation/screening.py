@@ -4,8 +4,6 @@ engine.py does that only after an exception (objects/validity.py says why), and 
 counts as not recorded. If the exception was a bug of kubeproof, nothing is invalid, or it is raised again.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

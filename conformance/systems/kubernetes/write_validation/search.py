@@ -9,8 +9,6 @@ lags. `Search.follow_counts` is a shortcut for this case. It tries only caches t
 change the order of the search, so its failure proves nothing.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from heapq import heappop, heappush

@@ -4,8 +4,6 @@ Caches (caches.py) are cut from it. Completeness is decided for each object and 
 all pods of an owner or a namespace whose creation it shows.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections import defaultdict
 from collections.abc import Callable, Container, Hashable, Iterable, Sequence

@@ -4,8 +4,6 @@ A real sync depends on things that no log shows, such as the order of a map, a t
 choices from the logged requests of an `Attempt`, or lists them as `variants`, and passes them to the reference as arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator, Hashable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ not, since a real one can be interrupted anywhere. Many logs omit reads and reje
 these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from math import inf

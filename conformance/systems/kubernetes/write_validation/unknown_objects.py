@@ -4,8 +4,6 @@ Some of them must exist, because logged objects refer to them: the node of a pod
 *stand-in* that suits these references. Any number of others may exist, and *twins* of the known objects represent these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

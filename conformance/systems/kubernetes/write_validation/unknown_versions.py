@@ -4,8 +4,6 @@ A log that starts late shows an object only from its first write on. But a write
 of the earlier state is known nevertheless. In the same way, two whole responses bound what a lost write between them has done.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import Any

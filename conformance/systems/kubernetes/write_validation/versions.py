@@ -5,8 +5,6 @@ they are placed among the exact ones, and their effect is computed (effects.py).
 mentions a version that no call has made, the history gets a version with a `lack`. It lasts until the next whole response.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace

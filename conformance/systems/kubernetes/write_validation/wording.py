@@ -1,7 +1,5 @@
 """Puts a deviation into words, for the results of the commands that use the engine."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 

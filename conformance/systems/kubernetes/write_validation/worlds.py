@@ -4,8 +4,6 @@ By default each unknown has its likeliest value, and a `Variation` gives others 
 a sync has read. What it has no values for is a `lack`, as in any cache, and may change everything.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from enum import Enum, IntEnum, auto
 from math import inf, nextafter

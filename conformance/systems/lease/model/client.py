@@ -5,8 +5,6 @@ since the grant and since each keepalive was confirmed. The properties read thes
 so it still sends keepalives and uses its lock after its lease has expired.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from enum import Enum

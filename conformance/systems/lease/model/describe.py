@@ -3,8 +3,6 @@
 For example, a member becomes "primary of term 1, 2 of 2 applied, lease 1 for 2 s".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.election.model.candidate import Write

@@ -4,8 +4,6 @@ The components attach these to the branches that they take, and the explorer rep
 that misses a branch says nothing about it. The tuples group the labels by the option that makes them possible.
 """
 
-from __future__ import annotations
-
 ELECTED = "elected"
 PROMOTED = "promoted"
 APPLIED = "applied"

@@ -8,8 +8,6 @@ deposed leader are lost, or with a bug forwarded and appended. ReadIndex, by whi
 one step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -7,8 +7,6 @@ A member that takes no step is in effect paused while its clock advances. So no 
 between its confirmation and its next action, or to delay the news that it was deposed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

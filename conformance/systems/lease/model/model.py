@@ -5,8 +5,6 @@ the properties that apply. `LeaseSystem` routes each step to its component. Time
 which the members' clocks may advance by different amounts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial

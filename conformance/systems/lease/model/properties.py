@@ -7,8 +7,6 @@ say that no request or expired lease is stuck.
 Each predicate is applied to the states of all kinds of components, so it first tests which kind it has got.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import pairwise
 

@@ -14,8 +14,6 @@ The specification clears the checkpoint of a revoked lease, which is safe becaus
 revocation of an expired lease only after the leader was confirmed, which is safe because the entry is appended in the same term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial

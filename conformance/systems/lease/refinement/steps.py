@@ -7,8 +7,6 @@ The letters are the specification's parameters: `m` is a member, `t` a term, `x`
 time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

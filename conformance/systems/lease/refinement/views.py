@@ -7,8 +7,6 @@ facts, which are true tuples, and in `SenderState` false tuples and function val
 The letters are those of the specification: `m` is a member, `t` a term, `x` a lease, and `a` a keepalive.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product

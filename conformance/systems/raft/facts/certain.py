@@ -5,8 +5,6 @@ facts, whatever has happened between them. So they get the files once more, with
 line may be a restart, after which a write that was under way never ends, and the node's term is unknown.
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections.abc import Iterable, Iterator, Sequence
 

@@ -5,8 +5,6 @@ check the next fact against it. It extends the state of the `paper` checker, mai
 the entries that each node has ever stored, from which quorums are counted when the trace has no messages.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from collections.abc import Callable, Container, Sequence, Set

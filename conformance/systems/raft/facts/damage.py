@@ -5,8 +5,6 @@ on which it applies entry 5 follows a little later. So before `order` reports a 
 these functions. If they find such a sign, the result blames the trace, with advice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.raft.facts import lines

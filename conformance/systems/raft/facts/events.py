@@ -4,8 +4,6 @@ Each fact (a line about one state change of a Raft node) becomes one event, with
 vote, role, commit index and log after it. Nothing is checked here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterator
 from contextlib import suppress
 from itertools import chain, islice

@@ -4,8 +4,6 @@ A fact reports one state change of one Raft node, such as `{"node":1,"fact":"vot
 the type. Unknown keys are allowed, since loggers add their own. docs/checking-traces.md describes the format for users.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 from typing import Annotated, Any, Literal
 

@@ -7,8 +7,6 @@ which entries are durable on which node, so that `quorums` can count them.
 All logs share one trie (`trace/log_trie.py`), in which a segment holds consecutive entries of one term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.raft.facts import damage, memberships, quorums, votes, writes

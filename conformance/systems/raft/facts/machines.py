@@ -3,8 +3,6 @@
 These rules need no log, so both `steps` and `partial` use them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from math import inf, isnan
 from typing import Any, NamedTuple

@@ -17,8 +17,6 @@ the change of a former leader may still win, and the two memberships may elect d
 entry under `one_change_at_a_time`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Set
 
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster, FactServer, Premature

@@ -4,8 +4,6 @@ The rules in `steps` rebuild each node's term and log, so they need every change
 was not printed, only the rules in `partial` apply.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence, Set
 
 from kubeproof.conformance.systems.raft.facts import lines

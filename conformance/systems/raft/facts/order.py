@@ -7,8 +7,6 @@ yet, raises `Premature` and waits in a queue until its cause has been read. So n
 Before a violation is reported, the following facts are searched for signs that the trace is only damaged or out of order.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress

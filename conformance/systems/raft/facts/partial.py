@@ -5,8 +5,6 @@ together, whatever has happened between them: two leaders of a term, or two comm
 matters, except for reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence, Set
 from heapq import merge
 from math import inf, isnan

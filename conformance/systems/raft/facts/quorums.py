@@ -7,8 +7,6 @@ A missing majority raises `Premature`, since the other nodes' facts may not have
 decides whether an incomplete trace can explain that. Only otherwise is it a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator
 
 from kubeproof.conformance.systems.raft.facts import memberships

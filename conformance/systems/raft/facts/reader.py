@@ -3,8 +3,6 @@
 An undecodable fact ends the reading, and is kept in `error`. `streams` raises it after all facts before it have been consumed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import compress

@@ -3,8 +3,6 @@
 For example, `{"node":1,"fact":"apply","index":7}` becomes "node 1 applies entry 7".
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from kubeproof.conformance.systems.raft.facts import lines

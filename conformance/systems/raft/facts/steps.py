@@ -8,8 +8,6 @@ A fact is a line about one state change of one node. Its handler checks that Raf
 - `Premature`, if another node's fact must be read first. Nothing that matters has changed then, so the fact can be retried.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Mapping
 from typing import Any, cast
 

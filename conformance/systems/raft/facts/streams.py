@@ -4,8 +4,6 @@ Every kind of fact is optional, and the checker must know in advance which ones 
 facts immediately, and records in `hooks` which kinds occur.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from itertools import chain, islice

@@ -7,8 +7,6 @@ Neither is certain on its own line. A candidate's entries may still wait in the 
 vote of a candidate that it has only heard of. So such a step becomes a `Doubt`, which later facts clear or confirm.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.facts import memberships
 from kubeproof.conformance.systems.raft.facts.cluster import Doubt, FactCluster, FactServer, Position
 from kubeproof.conformance.systems.raft.trace.log_trie import Log

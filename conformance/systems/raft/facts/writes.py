@@ -7,8 +7,6 @@ Two former forms are read too. In a trace without `stored`, every fact is durabl
 facts of its node, or those up to its `write` and `index`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from kubeproof.conformance.systems.raft.facts import lines

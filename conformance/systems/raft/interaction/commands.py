@@ -5,8 +5,6 @@ of a directive (one command in a test file) and calls the test cluster, `Environ
 output, as in etcd's harness, whereas `BadDirective` makes the file invalid.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ These tests cover membership changes alone, without Raft nodes. A file starts wi
 `enter-joint` and `leave-joint` to it, and states the configuration that each must print.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.interaction.datadriven import BadDirective, Directive, scan_bool
 from kubeproof.impl.raft.confchange import Changer, ConfChangeError, ConfChangeSingle, Membership, conf_changes_from_string
 from kubeproof.impl.raft.tracker import ProgressTracker, progress_lines

@@ -12,8 +12,6 @@ Expected output between two pairs of `----` lines may contain blank lines. A dir
 next line. `subtest NAME` and `subtest end` enclose directives; they are checked here and otherwise have no effect.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@
 looks like `1->2 MsgVote Term:1 Log:1/2`. Its sender and receiver are hexadecimal; all other ids are decimal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.impl.raft.confchange import ConfChangeDecodeError, conf_changes_to_string, decode_conf_change

@@ -5,8 +5,6 @@ Nothing happens without an explicit call, and every action is printed, so that i
 state machine consists only of index, term and members, as its data is never printed.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

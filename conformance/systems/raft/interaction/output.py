@@ -4,8 +4,6 @@ The text of the harness and the log lines of the nodes go into the same buffer. 
 nested sections are indented.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

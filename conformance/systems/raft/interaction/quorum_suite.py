@@ -6,8 +6,6 @@ Every result is verified by alternative computations: by counting, with the halv
 or with an empty one, and with the index of a lagging voter lowered. A line with `<--` reports each one that disagrees.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 

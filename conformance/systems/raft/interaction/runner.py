@@ -5,8 +5,6 @@ compared byte for byte, and the first mismatch is reported with a diff. With `--
 replaced by the actual ones.
 """
 
-from __future__ import annotations
-
 import difflib
 import re
 import time

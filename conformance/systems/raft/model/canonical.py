@@ -5,8 +5,6 @@ should be one state. `process` normalizes the node after every step. Each rule n
 influence, and a test compares searches with and without the rules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.raft.model.setup import NO_WINDOW, Setup

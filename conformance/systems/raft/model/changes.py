@@ -4,8 +4,6 @@ Offering every possible change would make the state space too large. So there is
 differently, such as "remove the last voter", and a scenario selects among them by the options of `Setup`.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.impl.raft import ConfState
 from kubeproof.impl.raft.confchange import (

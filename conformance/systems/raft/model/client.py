@@ -6,8 +6,6 @@ read. Its state then becomes `Contradicted`, which the invariants in `properties
 reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ the member's states before and after, and the messages sent, and the explorer re
 Events are already counted by name, so labels cover only message types and the branches taken.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.explore import system

@@ -7,8 +7,6 @@ campaign, a heartbeat, the expiry of a lease), so that equivalent situations do 
 An event's `costs` names the budget that limits how often it can happen on a path, such as `crashes`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

@@ -4,8 +4,6 @@
 bounds, the properties to check, symmetry reduction, and the functions that explain a counterexample.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import wraps

@@ -4,8 +4,6 @@ A sentence says what happens to a member, how it reacts, and in parentheses its 
 out, and becomes candidate in term 1 (...)".
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

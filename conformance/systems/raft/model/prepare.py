@@ -6,8 +6,6 @@ messages reach only some members. The steps are kept, so that the trace of a cou
 specifications judge them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple

@@ -7,8 +7,6 @@ The order of operations is that of impl/cluster/ready_loop.py. The work of a slo
 event, so that the explorer can interleave it with crashes and messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ The witnesses at the end are states that a search must reach, such as an elected
 hold only because nothing has happened.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import wraps
 

@@ -4,8 +4,6 @@ The search records no events. So the steps of the path are executed again with t
 environment are added. `kubeproof check` can then confirm the violation independently, and a report can draw it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 

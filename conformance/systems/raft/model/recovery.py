@@ -5,8 +5,6 @@ while a majority is up, a leader can be elected and commit. The path must not us
 `without`, so that a recovery which needs a lucky crash does not count.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.explore.system import Local, Recoverable
 from kubeproof.conformance.systems.raft.model.setup import Setup
 from kubeproof.conformance.systems.raft.model.state import Running

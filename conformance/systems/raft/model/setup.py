@@ -4,8 +4,6 @@ Scenario files and `kubeproof explore` set the fields of `Setup` by name. Most n
 finite: with `crashes: 1`, at most one crash happens on any path. The package's docstring says which event each option enables.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from itertools import combinations

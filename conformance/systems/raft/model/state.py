@@ -4,8 +4,6 @@ These are immutable, hashable values, so that the explorer can recognise a state
 node from one, and exports the next. The accessors of `Running` spare the invariants from knowing the node's internals.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ only one of them. To recognise such pairs it calls `rename`, which replaces ever
 that are sorted by id are sorted again, so that the result is canonical.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

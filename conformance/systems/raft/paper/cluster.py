@@ -5,8 +5,6 @@ the cluster. It also records which properties the trace has exercised, so that a
 said to satisfy durability.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 
 from kubeproof.conformance.systems.raft.paper.durable import Durable

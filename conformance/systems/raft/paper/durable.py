@@ -5,8 +5,6 @@ response when it is only queued, before the write is complete. So a sent respons
 when another node receives it. If a restart loses what was promised, the response must never arrive.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.raft.trace.log_trie import Log, measure_common_prefix

@@ -7,8 +7,6 @@ that match the leader's. Received votes and acknowledgements are recorded, so th
 A thread may send a message after its node has entered a later term, so each message is checked against its own term.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.paper import rules
 from kubeproof.conformance.systems.raft.paper.cluster import PaperCluster, Server
 from kubeproof.conformance.systems.raft.paper.durable import Promise

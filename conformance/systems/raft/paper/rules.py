@@ -5,8 +5,6 @@ functions. They raise a `WrongEvent` if the change is not allowed. Otherwise the
 which properties the trace has exercised.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.paper.cluster import UNKNOWN_MEMBERSHIP, PaperCluster, Server
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.log_trie import Log

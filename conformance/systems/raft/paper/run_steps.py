@@ -7,8 +7,6 @@ which later events narrow down. It is a violation if none fits.
 A leader's entry is "announced" when the trace has its `replicate` or `change_conf` event, which precedes the append itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 
 from kubeproof.conformance.systems.raft.paper import rules

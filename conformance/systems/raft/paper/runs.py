@@ -7,8 +7,6 @@ keeps every log that the paper allows until an event reveals which one the node 
 event reports it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The checker of the paper's rules puts this sentence into a violation, to say what happened on the offending line.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.paper.durable import describe_vote
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.node import format_voters

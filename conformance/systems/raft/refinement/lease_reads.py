@@ -7,8 +7,6 @@ A member is mapped to its term, whether it is leader, and the ticks since its la
 the model is a tick with all its messages, and maps to a sequence of the specification's actions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import combinations

@@ -19,8 +19,6 @@ member never campaigns twice in a term. The guard `end_write.justification` depe
 proves that such a history exists.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache, partial

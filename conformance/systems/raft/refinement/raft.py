@@ -21,8 +21,6 @@ that index and ignores the entries, which is safe because every later leader has
 pre-vote for its own term to the candidate that it has voted for, which is safe because pre-votes elect no leader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial

@@ -9,8 +9,6 @@ assigned. The client is mapped to the reads that it has sent. Earlier terms and 
 happened in later terms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial

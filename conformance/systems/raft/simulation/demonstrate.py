@@ -4,8 +4,6 @@ With the bug injected, the checker must report the property that `registry` name
 Together these show that the checker detects the bug, and that the bug alone causes the violation.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.run.limits import Limits

@@ -5,8 +5,6 @@ can communicate and election timeouts are longer than a broadcast (paper, sectio
 bounds allow for repeated split votes, and for logs that are sent entry by entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.impl.cluster.client import Client

@@ -1,7 +1,5 @@
 """The faults and settings of `kubeproof simulate raft` that change a run only together with others."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from kubeproof.conformance.run.results.demands import Demand, DemandKind

@@ -4,8 +4,6 @@ The simulation is deterministic, so equal plans produce equal traces. A plan com
 or is drawn at random from a seed. It is also written to the trace's header, from which `kubeproof replay` rebuilds it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from typing import Any

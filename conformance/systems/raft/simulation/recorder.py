@@ -5,8 +5,6 @@ checker, and the model uses it to write counterexamples. The checker thus sees o
 implementation. Conversions of recurring values are cached, since they run for every event.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any, get_args

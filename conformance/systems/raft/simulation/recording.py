@@ -4,8 +4,6 @@ Checking while the simulation runs means that no trace has to be kept in memory,
 `Recording` also enforces the limits of time and memory, and counts elections and commits for the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

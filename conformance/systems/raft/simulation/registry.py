@@ -6,8 +6,6 @@ impl/cluster/bugs.py. Flaws of the original etcd-io/raft are always present, and
 `schedules/`, and docs/generated/bugs.md lists all bugs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -4,8 +4,6 @@ The simulator is deterministic, so the header is enough. It has either the seed 
 scripted schedule and the bug that it reproduces.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 

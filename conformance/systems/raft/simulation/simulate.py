@@ -5,8 +5,6 @@ client and the fault injector in a deterministic world, so a seed reproduces a r
 it can heal all faults and check that the cluster recovers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any

@@ -4,8 +4,6 @@ Its state machine must apply exactly the committed entries, in order. A lineariz
 nor from one that the node has not reached. `checker` calls these functions for the events `apply` and `read_served`.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace import safety
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import (

@@ -4,8 +4,6 @@ The other checkers reconstruct each node's state, which needs every event. This 
 say. It leaves votes out, since etcd-io/raft traces one before it is stored, and an unread restart may have lost that.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from kubeproof.conformance.systems.raft.trace.properties import ELECTION_SAFETY, NO_PANIC, STATE_MACHINE_SAFETY, Property
 from kubeproof.conformance.systems.raft.trace.safety import describe_entry

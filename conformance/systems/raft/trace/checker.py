@@ -18,8 +18,6 @@ without an event or announces and then drops, snapshots that are taken again whe
 a Run omits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -5,8 +5,6 @@ reconstructed state and the messages that were sent, so that a received message 
 the checker reads and updates this one object.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace.ledger import Ledger, PendingRead
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.raft_events import Message

@@ -1,7 +1,5 @@
 """Says how far the cluster in a trace of Raft has come, so that a result tells what it is about."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Protocol
 

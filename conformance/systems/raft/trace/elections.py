@@ -5,8 +5,6 @@ votes. `checker` calls these functions when a node changes its role, and `messag
 a `WrongEvent`, or else updates the node's reconstructed state.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace import membership, safety
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import (

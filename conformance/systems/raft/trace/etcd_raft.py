@@ -7,8 +7,6 @@ There is one JSON object on each line. Lines without `"tag":"trace"` are other l
 etcd's own validator. Ids are decimal strings, and "0" means none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import lru_cache
 from json import JSONDecoder

@@ -18,8 +18,6 @@ No guard is named in these cases:
   entries, and to most reads that miss a write.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -4,8 +4,6 @@ For example, a trace without a restart says nothing about durability. `RaftCheck
 with the reason from the table below.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace import properties
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 

@@ -5,8 +5,6 @@ facts, each with its line in the trace as evidence. `Ledger.commit` checks State
 every new commit. The checkers in trace/, paper/ and facts/ each extend this class.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ to its parent and to one ancestor further up, so going back to any index takes a
 terms (Myers, "An applicative random-access stack", 1983).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right, insort
 from collections.abc import Sequence
 from itertools import chain

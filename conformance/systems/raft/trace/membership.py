@@ -8,8 +8,6 @@ the following event. So a node keeps all positions in its log and all outgoing h
 down.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster

@@ -4,8 +4,6 @@ The checker needs a single sequence of events, but each node logs with its own c
 with one correction: a node that is about to receive a message waits until that message has been sent.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial

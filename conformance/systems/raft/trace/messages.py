@@ -5,8 +5,6 @@ the write that it acknowledges, so its arrival also proves that this write is on
 `receive` pass each type of message to its own rule in `elections` or `replication`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from kubeproof.conformance.systems.raft.trace import elections, replication

@@ -5,8 +5,6 @@ behaviour of etcd-io/raft, such as the message being handled and the contents of
 lines of the trace, which a violation cites as evidence.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Container
 from copy import copy

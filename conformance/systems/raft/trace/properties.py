@@ -3,8 +3,6 @@
 This module only names them. The rules in trace/, paper/ and facts/ check them, and refer to one in each `WrongEvent`.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

@@ -8,8 +8,6 @@ Actions, message types and roles have etcd's names. An event contains what etcd-
 Payloads and contexts are hexadecimal. Integers range from 0 to 2**63 - 1.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta, Struct

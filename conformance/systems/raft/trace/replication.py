@@ -7,8 +7,6 @@ the entries that it announces, and a follower's by applying each received append
 To "announce" an entry is to emit the `replicate` or `change_conf` event, which precedes the append itself.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from kubeproof.conformance.systems.raft.trace import membership, safety

@@ -8,8 +8,6 @@ A `require_` function raises a `WrongEvent` if its rule is broken. Where each ch
 the function here only builds the `WrongEvent`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 
 from kubeproof.conformance.systems.raft.trace import guards

@@ -7,8 +7,6 @@ of a dict.
 With n messages, one that was never sent is accepted with a probability of about n / 2^64.
 """
 
-from __future__ import annotations
-
 from array import array
 
 from kubeproof.conformance.systems.raft.trace.raft_events import Message

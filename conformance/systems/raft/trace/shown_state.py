@@ -6,8 +6,6 @@ difference is a violation, and the field that differs determines which property 
 Some effects cannot be predicted, such as whether a received snapshot was restored. `catch_up` reads those from the event first.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace import membership, replication
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import (

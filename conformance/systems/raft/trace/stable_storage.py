@@ -7,8 +7,6 @@ A crash may undo any later part. Within a write the entries come first, one by o
 doc.go; etcd server/storage/wal). The commit index need not be stored.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import deque
 from typing import NamedTuple

@@ -5,8 +5,6 @@ vote and commit index. Together they must match a state that a crash can have le
 logs fit, the checker continues with one copy of the node for each, until later events rule the others out.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import RESTARTS_BEHIND_SNAPSHOT, RESTARTS_WITHIN_LOG
 from kubeproof.conformance.systems.raft.trace.node import Node

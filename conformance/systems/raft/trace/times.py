@@ -5,8 +5,6 @@ samples by default: after 100 similar lines in a second it keeps only every hund
 `Times.review` looks for time going backwards, and for such a burst followed by a gap. Then the input is reported as invalid.
 """
 
-from __future__ import annotations
-
 from array import array
 from bisect import bisect_right
 from collections.abc import Sequence

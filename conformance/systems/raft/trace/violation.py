@@ -5,8 +5,6 @@ that make the event wrong, such as the first vote when a node votes twice. If th
 implementation, the checkers raise `CannotBeJudged`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ In the specification every step is durable. A real node changes its memory first
 no other node has learned of those steps, the run is the same as one without them, so the translation omits them.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from kubeproof.conformance.systems.raft.translation.lines import WHOLE_WRITES, WRITES_FIRST, TraceLine, Uncovered

@@ -1,7 +1,5 @@
 """Defines the lines of a Raft trace as the translation reads them, and the ways in which they can leave the specification."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events

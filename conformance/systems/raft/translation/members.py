@@ -1,7 +1,5 @@
 """Keeps what the translation must remember of each node to choose the arguments of its steps."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import dataclass, field
 from operator import itemgetter

@@ -5,8 +5,6 @@ term. That loses nothing about later steps if these entries are committed: every
 start of a cluster, or else an event of a leader that will commit its whole log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import NamedTuple

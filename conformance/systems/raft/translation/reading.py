@@ -1,7 +1,5 @@
 """Reads Raft traces for `kubeproof check --spec raft`, and checks their translation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import lru_cache
 from itertools import tee

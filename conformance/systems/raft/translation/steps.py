@@ -7,8 +7,6 @@ names of parameters.
 The trace has neither payloads nor PreVote messages. So all entries have one value, and each campaign counts as a timeout.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events

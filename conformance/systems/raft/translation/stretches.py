@@ -4,8 +4,6 @@ The specification has fixed members, and a node that stores its state before any
 the result gets a gap, and the next stretch starts at the next origin.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.limits import Limits

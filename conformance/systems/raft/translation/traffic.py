@@ -3,8 +3,6 @@
 There, an append, a heartbeat or a snapshot is an element with fixed contents. Any other message is a tuple of a relation.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import NamedTuple
 

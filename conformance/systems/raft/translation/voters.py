@@ -4,8 +4,6 @@ The specification `raft` has fixed members, but a trace shows only what each nod
 would elect itself with a quorum of its own, so all nodes must agree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events

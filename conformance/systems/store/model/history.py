@@ -5,8 +5,6 @@ and no backend, and nothing is removed by a compaction or lost in a crash. Every
 it (properties.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from typing import NamedTuple

@@ -4,8 +4,6 @@ member.py attaches them to each step to say what has happened in it. `kubeproof 
 model expects but no step has reached. The groups at the end are what model.py expects, depending on its budgets.
 """
 
-from __future__ import annotations
-
 APPLIED = "applied"
 REFUSED = "refused"
 COMMITTED = "committed"

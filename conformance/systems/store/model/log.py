@@ -5,8 +5,6 @@ the entries at its own pace (member.py). That keeps elections and replication, w
 space.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -7,8 +7,6 @@ The member's copy of the log is durable, like a write-ahead log. The effects of 
 backend, so they are replayed after a crash.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -5,8 +5,6 @@ compare or a read of a compacted revision. The options of model.py select among 
 counterexamples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.store.model.history import History

@@ -5,8 +5,6 @@
 the events and the abstractions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 

@@ -7,8 +7,6 @@ log's component, which it ignores.
 The *witnesses* at the end guard against a vacuous pass: for example, some crash must be able to interrupt a compaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 

@@ -8,8 +8,6 @@ responses must be those of such a server, even where etcd's documentation guaran
 in known_bugs.py, which are violations in every release.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

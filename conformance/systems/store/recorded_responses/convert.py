@@ -4,8 +4,6 @@ The checker sends the converted request to the reference, and compares the resul
 field by field: strings become bytes, and the names of enums become numbers. writing.py does the reverse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from enum import IntEnum
 from typing import Any

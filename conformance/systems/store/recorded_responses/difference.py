@@ -4,8 +4,6 @@ A response can have hundreds of keys, so the checker reports only the first fiel
 example `resp.kvs[2].version`, with both values.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A copy of the store before each write would slow down every replay. So the journal has an occasional copy, and the changes since.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.etcd.requests import AlarmRequest, DefragmentRequest, HashKVRequest
 from kubeproof.impl.etcd.sole_member import Request, Response, SoleMember
 from kubeproof.impl.store import Server, StoreError, requests

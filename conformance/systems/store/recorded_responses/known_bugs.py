@@ -3,8 +3,6 @@
 They are violations even so. The name tells a user which release to take, and is the key by which `--accepted` lists the bug.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ There are four kinds:
 - A file of *cases* has one short test per line, each on a new server.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain

@@ -29,8 +29,6 @@ A recording of watches has `steps` instead of `operations` in its `meta`. Its li
 `create` or `cancel` (with `req`), `progress` or `wait`. `got` has the watch responses that arrived before the next step.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Literal
 
 from msgspec import Meta, Raw, Struct

@@ -5,8 +5,6 @@ within a tolerance. After a difference, the reference does what the server has d
 again by every later response. Where it cannot, the replay `is_lost`.
 """
 
-from __future__ import annotations
-
 from typing import TypeGuard
 
 from kubeproof.conformance.run.reading.format import CannotBeJudged

@@ -4,8 +4,6 @@ The replay on the reference assumes an empty store. If the real one already had 
 for that reason alone. The checker then reports invalid input instead of blaming the server.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.store.recorded_responses.difference import Difference
 from kubeproof.conformance.systems.store.recorded_responses.recorded import Error
 from kubeproof.impl.etcd.sole_member import Response

@@ -9,8 +9,6 @@ the queues. Watches are asynchronous, so what etcd leaves open is tolerated:
   requested
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ That form (recorded.py) follows protobuf: default values are omitted, and enums 
 It is used wherever such messages are recorded, for example in the Runs of simulations. convert.py does the reverse.
 """
 
-from __future__ import annotations
-
 from enum import IntEnum
 from typing import Any
 

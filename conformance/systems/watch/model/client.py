@@ -4,8 +4,6 @@ When the stream breaks, the client opens another at any member, and resumes each
 received. It keeps all received events in its state, so that `properties` can compare them with what was really written.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Members and clients attach these to the branches that they take, and the explore
 search that misses a branch says nothing about it. The tuples group the labels by the option that makes them possible.
 """
 
-from __future__ import annotations
-
 OPENED = "stream opened"
 CREATED = "watch created"
 SENT = "response sent"

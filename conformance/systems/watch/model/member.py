@@ -7,8 +7,6 @@ The store is that of systems/store/model: it applies the log, commits, crashes a
 records of a compaction are removed in the same step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 

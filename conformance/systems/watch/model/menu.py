@@ -4,8 +4,6 @@ Arbitrary writes and watches would make the state space too large. These few cov
 key or a range, several changes in one revision, a deletion, and a revision that a watch must skip.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.store.model.menu import KEYS, VALUE
 from kubeproof.impl.store.requests import FROM_KEY, DeleteRangeRequest, FilterType, PutRequest, TxnRequest, WatchCreateRequest
 

@@ -4,8 +4,6 @@ All are delivered synchronously. Network delay is modelled by the queue of the m
 The classes are not named tuples, so that messages of different kinds never compare equal.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.store.model.history import Log

@@ -4,8 +4,6 @@
 that apply. `WatchSystem` routes each step to its component, and `describe` formats states for counterexamples.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 

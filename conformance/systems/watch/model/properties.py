@@ -5,8 +5,6 @@ without the watch code (systems/store/model/history.py). The name of each functi
 in models/watch. The recovery properties say that no watch gets stuck, and the witnesses are states that a search must reach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache

@@ -8,8 +8,6 @@ One-letter keys are the specification's parameters, such as the watcher `w`. A r
 on the stream, and `free` is the first position that was unused before the step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

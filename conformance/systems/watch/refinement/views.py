@@ -8,8 +8,6 @@ A watch counts as canceled only once its client has received the cancellation. U
 at another member.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -15,8 +15,6 @@ The specification has a channel for each watcher, which may be full at any momen
 one, so a watch may also get capacity because its client has received the responses of others (`make_room`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial

@@ -5,8 +5,6 @@ slow, fails and throttles. Their clocks are independent, they get SIGTERM, and t
 (rules.py) are checked after every step: for example, a candidate may not write once its lease can have expired.
 """
 
-from __future__ import annotations
-
 import json
 from typing import NamedTuple
 

@@ -8,8 +8,6 @@ An elector is *guarded* while the context of its OnStartedLeading callback is no
 this has started still runs.
 """
 
-from __future__ import annotations
-
 from fractions import Fraction
 from typing import Any, NamedTuple
 

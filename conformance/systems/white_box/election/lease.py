@@ -6,8 +6,6 @@ write can be checked: for example, a candidate may take over a lease only after 
 duration.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.white_box.election import rules
 from kubeproof.conformance.systems.white_box.monitor import Monitor
 from kubeproof.impl.election import (

@@ -7,8 +7,6 @@ A grant or a renewal promises that a lease lives until some time. After each ste
 that a new leader would use may end before that.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.etcd.recording import UNKNOWN_OUTCOMES

@@ -7,8 +7,6 @@ Whenever its disk has changed, a second member is started from that disk and com
 and entry that the first has *revealed* in a message. So each execution has the effect of a crash after every step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

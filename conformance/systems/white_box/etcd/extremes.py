@@ -4,8 +4,6 @@ The quota is so small that the backend is often full, and each kind of request m
 have ids of either sign and of any width, which must survive restarts, snapshots and backups.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

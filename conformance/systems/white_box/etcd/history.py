@@ -7,8 +7,6 @@ Membership and alarms are implemented here a second time. Keys and leases come f
 never restarts; its responses are checked elsewhere, against traces of the real etcd.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.white_box.etcd import rules

@@ -5,8 +5,6 @@ compaction, and must change if a record is corrupted. A restored backup must hav
 and a damaged one must be rejected.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -4,8 +4,6 @@ They cover writes, reads, leases, membership changes and maintenance. They are c
 they mostly name existing leases and members. They often conflict, and some must be rejected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import count
 

@@ -6,8 +6,6 @@ many more requests. After each step, the server's state and responses are compar
 clients.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import count
 from typing import Any

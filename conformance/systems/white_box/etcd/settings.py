@@ -3,8 +3,6 @@
 The quota, the sizes of batches and the interval of lease checkpoints are drawn so small that short executions reach them.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.white_box.etcd.requests import URLS
 from kubeproof.impl.etcd.requests import Member
 from kubeproof.impl.etcd.server import ServerOptions

@@ -4,8 +4,6 @@ The other tests of this folder use three keys. This one has thousands, so that t
 puts and deletes ranges, lets leases expire, and crashes the store. After each step, it reads a random range and compares it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.white_box.etcd import rules

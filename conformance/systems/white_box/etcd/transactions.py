@@ -4,8 +4,6 @@ The explorations of the store compare only the mod revision of one key. Here a t
 and relation, on single keys and on ranges, and may be nested in another that has already written.
 """
 
-from __future__ import annotations
-
 import operator
 from typing import Any
 

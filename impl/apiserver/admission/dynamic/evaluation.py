@@ -1,7 +1,5 @@
 """Evaluates the expressions of webhooks and policies on a request (apiserver, pkg/admission/plugin/cel)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any

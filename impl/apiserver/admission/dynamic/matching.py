@@ -1,7 +1,5 @@
 """Whether a webhook, a policy or a binding is about a request (apiserver, pkg/admission/plugin/policy/matching)."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.impl.apiserver.admission.dynamic.review import Review

@@ -1,7 +1,5 @@
 """Applies MutatingAdmissionPolicies (apiserver, pkg/admission/plugin/policy/mutating)."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """A policy must not show users objects that they may not get (kubernetes, pkg/registry/admissionregistration, authz.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.dynamic.policies import kind_of
 from kubeproof.impl.apiserver.admission.dynamic.review import Kinds
 from kubeproof.impl.apiserver.admission.lookup import looked_up

@@ -1,7 +1,5 @@
 """The plugins that call policies and webhooks, in the order of kube-apiserver: policies first, and each sort by name."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from kubeproof.impl.apiserver.admission.dynamic import mutating_policies, policies, validating_policies, webhooks

@@ -1,7 +1,5 @@
 """The policies that are about a request, with their bindings and parameters (apiserver, pkg/admission/plugin/policy/generic)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """A write as webhooks and policies see it: the AdmissionRequest, and the objects in the version that they ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any

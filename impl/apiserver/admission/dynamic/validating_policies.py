@@ -1,7 +1,5 @@
 """Applies ValidatingAdmissionPolicies (apiserver, pkg/admission/plugin/policy/validating)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Admission webhooks: which are called, and what their responses mean (apiserver, pkg/admission/plugin/webhook)."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from collections.abc import Iterable
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Usage of quotas by objects, for each resource."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.usage.claims import ClaimUsage
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.admission.usage.pods import PodUsage

@@ -1,7 +1,5 @@
 """Counts claims and their storage, also by class (kubernetes, pkg/quota/v1/evaluator/core/persistent_volume_claims.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.admission.usage.scopes import selects
 from kubeproof.impl.apiserver.amounts import ONE, Amounts, parsed

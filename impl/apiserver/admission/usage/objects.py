@@ -1,7 +1,5 @@
 """Counts objects (apiserver, pkg/quota/v1/generic/evaluator.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.impl.apiserver.amounts import ONE, Amounts

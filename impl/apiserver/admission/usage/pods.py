@@ -1,7 +1,5 @@
 """Counts pods and what they request (kubernetes, pkg/quota/v1/evaluator/core/pods.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage

@@ -1,7 +1,5 @@
 """Scopes of quotas (kubernetes, pkg/apis/core/v1/helper; apiserver, pkg/quota/v1/generic)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.label_selectors import OPERATORS
 from kubeproof.impl.apiserver.selectors import Requirement

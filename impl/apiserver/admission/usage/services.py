@@ -1,7 +1,5 @@
 """Counts services, their node ports and load balancers (kubernetes, pkg/quota/v1/evaluator/core/services.go)."""
 
-from __future__ import annotations
-
 from kubeproof.impl.apiserver.admission.usage.objects import ObjectUsage
 from kubeproof.impl.apiserver.amounts import ONE, ZERO, Amounts, number
 from kubeproof.impl.apiserver.context import Write

@@ -1,7 +1,5 @@
 """The types and the greatest sizes that a schema gives to `self` (apiserver, pkg/cel/common/schemas.go)."""
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.impl.apiserver.cel import types

@@ -1,7 +1,5 @@
 """Why a definition is refused for its rules (apiextensions-apiserver, pkg/apis/apiextensions/validation)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any, NamedTuple

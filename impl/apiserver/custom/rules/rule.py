@@ -1,7 +1,5 @@
 """One entry of x-kubernetes-validations, with its expressions and the field that it blames."""
 
-from __future__ import annotations
-
 import re
 from functools import cached_property
 from typing import Any

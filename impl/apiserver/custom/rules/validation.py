@@ -1,7 +1,5 @@
 """Runs the rules of a schema on an object (apiextensions-apiserver, pkg/apiserver/schema/cel/validation.go)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The parts of an object as rules see them (apiserver, pkg/cel/common/valuesunstructured.go)."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Hashable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """A front for a correct API server that plants one bug, by rewriting or rejecting requests, or by dropping watch events."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

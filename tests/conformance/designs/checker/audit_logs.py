@@ -1,7 +1,5 @@
 """Writes the audit log of a few requests, in the way that kube-apiserver logs them."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 

@@ -3,8 +3,6 @@
 The interpreter makes the runs, which become audit logs. To decide whether a changed write is still a step, it tries every move.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from copy import copy
 from itertools import product

@@ -1,7 +1,5 @@
 """Each assumption of a proof is compared with the log, and properties are about the objects that are really stored."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`kubeproof check LOG --spec FILE.py` for a design, on short logs with one mistake or one lack each."""
 
-from __future__ import annotations
-
 import base64
 import json
 

@@ -1,7 +1,5 @@
 """The JSON paths of a design's fields."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.designs.checker.paths import follow_path, may_patch, parse_path

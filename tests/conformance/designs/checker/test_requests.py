@@ -1,7 +1,5 @@
 """A request is checked by what it could have done, and a live read must have been sent."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.check.specification import check_against

@@ -1,7 +1,5 @@
 """Small manifests with known faults, and the command that explores them."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """An acceptance, the deployed version and a loss excuse only their own objects, and what fails is never shown as holding."""
 
-from __future__ import annotations
-
 import pytest
 
 import kubeproof

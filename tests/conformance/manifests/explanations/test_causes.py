@@ -1,7 +1,5 @@
 """A violation is old only for the same cause, so that an old fault hides no new one."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

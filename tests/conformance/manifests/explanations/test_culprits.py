@@ -1,7 +1,5 @@
 """A problem points at the line that has to change, and quotes it."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Suggestions fit the size and the strategy of a workload, and say when they make pods overlap."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """`--only-new` fails only on what the deployed version lacks."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.manifests.outcomes import Exploration, Outcome

@@ -1,7 +1,5 @@
 """Losses that no placement avoids are notes, and violations with --strict."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests.explanations.shops import ZONE, budget, explored, results, service, workload

@@ -1,7 +1,5 @@
 """Each finding and note says what is true of its own object, and no more."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests import builders as b

@@ -1,7 +1,5 @@
 """What users read: the result of each event, the incident report, and the files for other tools."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The Run of a counterexample happens again without the manifests and without a search, unless somebody has edited it."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

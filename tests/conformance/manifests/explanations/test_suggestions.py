@@ -1,7 +1,5 @@
 """Suggestions. The oracle is what a user does: apply the printed patch to the manifests, and run the command again."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Suggestions as the values of a chart. The oracle is what a user does: save the values, and run the command again."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import tarfile

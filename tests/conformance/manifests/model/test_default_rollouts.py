@@ -1,7 +1,5 @@
 """A default rollout that exceeds its budget gets a warning, which hides no other cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests.explanations.shops import budget, explored, results, saved, workload

@@ -1,7 +1,5 @@
 """Each mechanism with a failure that is found and replays, and a twin without it."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable, Sequence
 

@@ -1,7 +1,5 @@
 """The pods of CronJobs and hooks under a budget."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests import builders as b

@@ -1,7 +1,5 @@
 """Readiness that depends on others: the known deadlocks are found, and their usual fixes hold."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -1,7 +1,5 @@
 """The bound on the pods of one node agrees with the search of all placements, which asks the reference scheduler."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

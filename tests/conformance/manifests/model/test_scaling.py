@@ -1,7 +1,5 @@
 """The search on numbers and the counted statuses agree with the whole search, and with the reference's controller."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

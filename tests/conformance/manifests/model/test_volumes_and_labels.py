@@ -1,7 +1,5 @@
 """Volumes that need no attaching or reach several zones, and the labels of invented nodes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests import builders as b

@@ -1,7 +1,5 @@
 """A webhook that fails closed rejects what it intercepts while its Service has no ready pod."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.manifests.planning.exploration import explore

@@ -1,7 +1,5 @@
 """A change that takes memory, a permission, a connection or an address away gets a warning, and one that gives more does not."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 from random import Random

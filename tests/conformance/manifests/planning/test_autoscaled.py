@@ -1,7 +1,5 @@
 """A workload with an autoscaler gets the verdict of its worst size, and the result names its range."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

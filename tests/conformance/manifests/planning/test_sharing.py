@@ -1,7 +1,5 @@
 """Workloads that share only a budget are searched apart, with the findings of the joint search."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

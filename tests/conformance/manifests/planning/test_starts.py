@@ -1,7 +1,5 @@
 """Events start from the new version, and also from the fewest replicas that an autoscaler may leave."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.manifests.problem import Problem

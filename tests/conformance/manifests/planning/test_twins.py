@@ -1,7 +1,5 @@
 """Workloads that differ only in their names are searched once, with the results of separate searches."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 

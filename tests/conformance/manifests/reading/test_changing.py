@@ -1,7 +1,5 @@
 """`--from` applies a change as `kubectl apply` does. Each hazard comes with a twin that is harmless."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from copy import deepcopy

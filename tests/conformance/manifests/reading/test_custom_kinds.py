@@ -1,7 +1,5 @@
 """Custom objects are explored by their descriptions, or make results unknown if they own pods."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Hooks, sync waves and CronJobs run in their order. Each hazard comes with a twin that is harmless."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

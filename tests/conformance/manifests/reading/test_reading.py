@@ -1,7 +1,5 @@
 """What is read of manifests and dumps, what is assumed, and how bad input is reported."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

@@ -1,7 +1,5 @@
 """Every field of the schema has a row, and each unmodelled use keeps its properties from holding."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

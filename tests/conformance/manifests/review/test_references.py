@@ -1,7 +1,5 @@
 """Names that lead nowhere: of objects, keys, ports and the targets of autoscalers."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.conformance.manifests import builders as b

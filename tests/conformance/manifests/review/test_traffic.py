@@ -1,7 +1,5 @@
 """Hazards for the traffic of a Service are notes, and violations if they are forbidden."""
 
-from __future__ import annotations
-
 import pytest
 import yaml
 

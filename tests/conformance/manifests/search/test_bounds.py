@@ -1,7 +1,5 @@
 """Bounds clear nothing that the unreduced search finds, and decide large workloads."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from random import Random

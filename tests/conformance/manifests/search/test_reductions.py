@@ -1,7 +1,5 @@
 """On random small manifests, the search with all reductions, and with each one alone, finds what the unreduced search finds."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -4,8 +4,6 @@ A seed draws workloads, an event and a *measure*, which is an expression whose v
 its values. The invariant `MEASURE != n` must then be violated for exactly these, so no shortcut can lose or add a single one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Long runs on the reference: what they find, how they explain it, and how a failure is shrunk."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from unittest import mock
 

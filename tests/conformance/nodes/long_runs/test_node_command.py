@@ -1,7 +1,5 @@
 """`kubeproof explore --node` with long runs, as users call it."""
 
-from __future__ import annotations
-
 import json
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An exception of the harness or of the reference ends a test, wherever it occurs. It is never the operator's result."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """The cluster and the steps with which tests run small_operator.py."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The cache folder is where the user wants it, and nowhere for users without a home."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A result file is there whole, or as it was before."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

@@ -1,7 +1,5 @@
 """The jobs of a CI system share machine code, although each has an installation of its own."""
 
-from __future__ import annotations
-
 import os
 import runpy
 import shutil

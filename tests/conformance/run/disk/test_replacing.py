@@ -1,7 +1,5 @@
 """No output replaces an input or a file of another kind, and each replaces its own earlier version."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import re

@@ -1,7 +1,5 @@
 """Workers and commands exit with the process that has started them."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """The collector does not traverse the memos that a large search leaves behind, and the next search frees them."""
 
-from __future__ import annotations
-
 import gc
 import weakref
 

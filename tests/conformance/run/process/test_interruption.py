@@ -1,7 +1,5 @@
 """Signals end a command, but not while it starts a process or cleans up."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Windows gets one line, and its pytest keeps working."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """Lines of JSON: what is read, what is refused and with which words, and that nothing is waited for without an end."""
 
-from __future__ import annotations
-
 import gzip
 import os
 import time

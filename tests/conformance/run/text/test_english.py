@@ -1,7 +1,5 @@
 """The grammar that messages share."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.text.english import format_count, join_with_and, number_sentences, pluralize

@@ -1,7 +1,5 @@
 """Users' text stays text in terminals and in the logs of CI jobs."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Backups as a system: states are whole servers, what is restored is what was saved, and every property can be broken."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Planted steps of backups are no steps of models/backup.py. ../test_store_refinements.py checks the explored ones."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.explore.system import Event, Step

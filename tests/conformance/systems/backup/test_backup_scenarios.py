@@ -1,7 +1,5 @@
 """Scenarios of backups: it is known exactly how large a bump must be."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

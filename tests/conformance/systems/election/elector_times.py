@@ -3,8 +3,6 @@
 After its last renewal, what the leader does no longer depends on the candidates, nor the other way round, so each runs alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from itertools import count

@@ -1,7 +1,5 @@
 """impl/election under the explorer: canonical states, clocks, pauses, requests that are given up, symmetry, properties."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Explored local steps of elections are steps of models/election; steps of wrong electors, and planted ones, are not."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence, Set
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Scenarios of leader election: what is asked for where, what is never seen, and what makes no sense together."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

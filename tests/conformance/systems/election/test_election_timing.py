@@ -1,7 +1,5 @@
 """The shortest lease for which at most one candidate leads, found by exploration: it is the one that Options tells."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from fractions import Fraction
 from typing import Any

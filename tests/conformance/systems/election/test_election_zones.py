@@ -1,7 +1,5 @@
 """Symbolic time reaches exactly what counting every tick reaches, and judges the timings that people run with."""
 
-from __future__ import annotations
-
 from itertools import product
 from typing import Any
 

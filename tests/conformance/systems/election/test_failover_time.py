@@ -1,7 +1,5 @@
 """Times without a leader, compared with the elector of impl/election and with times that were measured."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Members of etcd as a system: states are whole members, a step has one sync point at most, and every property can be broken."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

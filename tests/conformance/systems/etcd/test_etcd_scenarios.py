@@ -1,7 +1,5 @@
 """Scenarios of etcd's members: what is asked for where, and what makes no sense."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

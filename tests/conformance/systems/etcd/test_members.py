@@ -1,7 +1,5 @@
 """The output of `etcdctl endpoint status` and `endpoint hashkv`: members at one point of their history must agree."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

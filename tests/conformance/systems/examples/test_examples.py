@@ -1,7 +1,5 @@
 """The systems that ship: known counts, witnesses, and planted bugs that must be found."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Histories in the formats of Jepsen: how they are read, and what is rejected."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

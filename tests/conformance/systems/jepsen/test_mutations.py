@@ -1,7 +1,5 @@
 """Every edit of a history is detected, or an oracle finds a legal order. It has its own reading of entries, and its own model."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

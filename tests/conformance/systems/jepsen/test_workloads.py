@@ -1,7 +1,5 @@
 """Histories as testers have them: other workloads, JSON, and store folders."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

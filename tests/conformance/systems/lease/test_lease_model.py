@@ -1,7 +1,5 @@
 """Leases as a system: states are whole members, a log with a leader for each term, and every property can be broken."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

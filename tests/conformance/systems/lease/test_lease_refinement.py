@@ -1,7 +1,5 @@
 """Planted steps of leases are no steps of models/lease.py. ../test_store_refinements.py checks the explored ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cache

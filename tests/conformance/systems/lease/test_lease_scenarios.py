@@ -1,7 +1,5 @@
 """Scenarios of leases: what is asked for where, and what makes no sense."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from typing import Any

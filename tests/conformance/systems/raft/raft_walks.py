@@ -1,7 +1,5 @@
 """Models of every feature of the model, and random ways through them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

@@ -1,7 +1,5 @@
 """Each small search of a deep case of Raft reaches the situation after which it is named."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

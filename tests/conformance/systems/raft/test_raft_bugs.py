@@ -1,7 +1,5 @@
 """Documented bugs of Raft as scenarios. tests/test_documented_bugs.py finds each of them, with a silent control."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.explore.system import Model

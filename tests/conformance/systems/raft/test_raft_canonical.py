@@ -1,7 +1,5 @@
 """What is dropped from local states influences nothing: a search that keeps it visits the same states, perhaps more of them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

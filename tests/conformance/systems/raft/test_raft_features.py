@@ -1,7 +1,5 @@
 """Every feature of the model on random ways: the trace checker accepts them, properties hold, labels are those announced."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import combinations
 from typing import cast

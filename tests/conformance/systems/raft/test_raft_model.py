@@ -1,7 +1,5 @@
 """impl/raft under the explorer: the same states as a plain search, canonical states, counterexamples that the checker rejects."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import cast
 

@@ -1,7 +1,5 @@
 """Each property breaks where it must, and only there: on states made by hand, of which it looks at little."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """Raft's explored local steps are steps of models/raft; steps of wrong implementations, and planted ones, are not."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Set
 from dataclasses import replace

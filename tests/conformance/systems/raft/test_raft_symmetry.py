@@ -1,7 +1,5 @@
 """Renaming members: a group action that commutes with every local step, and a search that finds the same with fewer states."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from itertools import permutations
 from typing import Any

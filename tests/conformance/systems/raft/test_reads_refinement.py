@@ -1,7 +1,5 @@
 """Raft's explored local steps are steps of models/reads.py; steps of wrong implementations, and planted ones, are not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Set
 from fractions import Fraction
 from functools import cache

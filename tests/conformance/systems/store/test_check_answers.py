@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded answers: what is the same, what is not and where, and input that means no good."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Recorded answers with alarms, hashes and a quota, and what `check --all` reports after a difference."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

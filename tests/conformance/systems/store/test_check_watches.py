@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded watches: what is the same, what no server determines, and each kind of change at its line."""
 
-from __future__ import annotations
-
 import copy
 import gzip
 import json

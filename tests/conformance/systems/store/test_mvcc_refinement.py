@@ -1,7 +1,5 @@
 """Planted steps of the store are no steps of models/mvcc. ../test_store_refinements.py checks the explored ones."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -1,7 +1,5 @@
 """The store as a system: what a log makes is said twice, states are whole servers, and every property can be broken."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache
 from random import Random

@@ -1,7 +1,5 @@
 """Requests are written as recordings have them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -1,7 +1,5 @@
 """Watches as a system: states are whole servers, streams end and go on as they must, and every property can be broken."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache

@@ -1,7 +1,5 @@
 """Planted steps of watches are no steps of models/watch. ../test_store_refinements.py checks the explored ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Scenarios of watches: what is asked for where, and what makes no sense."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

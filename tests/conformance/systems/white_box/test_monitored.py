@@ -1,7 +1,5 @@
 """Each rule of the monitored executions finds a mistake that is planted in impl/. `verify --shipped` has the clean runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path

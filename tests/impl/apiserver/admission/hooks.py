@@ -1,7 +1,5 @@
 """A client whose API server calls webhooks, which are functions of the test."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Claims and ingresses get the default class. Claims are protected while they are used, and grow if their class allows it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

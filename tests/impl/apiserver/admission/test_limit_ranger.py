@@ -1,7 +1,5 @@
 """Limit ranges: defaults for containers, and bounds for containers, pods and claims."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Objects are only created in namespaces that stay."""
 
-from __future__ import annotations
-
 from tests.impl.apiserver.client import MAPS, Client, causes
 
 NAMESPACES = "/api/v1/namespaces"

@@ -1,7 +1,5 @@
 """Where a pod runs decides about its labels, its runtime, and how far it can be resized."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """PodSecurity: the standards in their versions, and the labels of namespaces."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

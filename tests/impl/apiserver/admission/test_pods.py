@@ -1,7 +1,5 @@
 """Pods get an account, a token, a priority and tolerations."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

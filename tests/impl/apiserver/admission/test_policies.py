@@ -1,7 +1,5 @@
 """Admission policies. The expected values are those of kube-apiserver with the same policies."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 

@@ -1,7 +1,5 @@
 """Quotas: what is counted, when it is rejected, and several servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Services get addresses and ports that no other service has."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.impl.apiserver.client import Client, in_default

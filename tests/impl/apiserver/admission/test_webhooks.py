@@ -1,7 +1,5 @@
 """Admission webhooks. The expected values are those of kube-apiserver with the same webhooks."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver.webhook_calls import Result

@@ -1,7 +1,5 @@
 """The built-in roles and bindings."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from random import Random

@@ -1,7 +1,5 @@
 """RBAC: rules, impersonation, reviews and escalation."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

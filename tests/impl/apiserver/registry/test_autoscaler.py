@@ -1,7 +1,5 @@
 """HorizontalPodAutoscalers: metrics and their targets."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, rejections

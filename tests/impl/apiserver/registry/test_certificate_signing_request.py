@@ -1,7 +1,5 @@
 """CertificateSigningRequests: who has requested, approved and signed."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 from typing import Any
 

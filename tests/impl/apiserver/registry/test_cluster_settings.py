@@ -1,7 +1,5 @@
 """Runtime classes, API services, flow control, CSI objects, devices and ranges of services."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Kinds that configure a namespace or the cluster."""
 
-from __future__ import annotations
-
 from base64 import b64encode
 
 import pytest

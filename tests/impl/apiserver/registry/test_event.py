@@ -1,7 +1,5 @@
 """Events: one set of objects that two groups serve."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, causes, names

@@ -1,7 +1,5 @@
 """What all kinds have in common: objects are created once, change only where they differ, and go."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITION

@@ -1,7 +1,5 @@
 """Ingresses and their classes."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import rejections

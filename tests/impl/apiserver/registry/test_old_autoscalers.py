@@ -1,7 +1,5 @@
 """HorizontalPodAutoscalers in both versions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from tests.impl.apiserver.client import Client

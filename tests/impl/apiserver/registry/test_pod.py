@@ -1,7 +1,5 @@
 """Pods: problems of new ones, and permitted changes."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 import pytest

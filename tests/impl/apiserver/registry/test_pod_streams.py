@@ -1,7 +1,5 @@
 """Logs of pods, and commands in their containers: the reference has none."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client

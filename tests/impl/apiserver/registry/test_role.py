@@ -1,7 +1,5 @@
 """Roles and their bindings."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, rejections

@@ -1,7 +1,5 @@
 """Services: which fields go together."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, causes, in_default, rejections

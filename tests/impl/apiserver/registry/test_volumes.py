@@ -1,7 +1,5 @@
 """Volumes of pods, PersistentVolumes and claims."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, rejections

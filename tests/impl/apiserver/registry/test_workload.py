@@ -1,7 +1,5 @@
 """Workloads: kinds that create pods from a template."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.impl.apiserver.client import Client, causes, in_default, rejections

@@ -1,7 +1,5 @@
 """A cluster as lists of plain objects, and how much its pods request."""
 
-from __future__ import annotations
-
 from collections import Counter
 from fractions import Fraction
 

@@ -1,7 +1,5 @@
 """The naive scheduler: each filter and score on its own, without nominated pods."""
 
-from __future__ import annotations
-
 from tests.impl.scheduler.naive import filters, volumes
 from tests.impl.scheduler.naive.filters import NEVER
 from tests.impl.scheduler.naive.objects import name

@@ -3,8 +3,6 @@
 A filter gets the cluster, the pod and a node, and returns None or a code with reasons. Nothing is prepared or kept.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from tests.impl.scheduler.naive.cluster import allocatable, requests

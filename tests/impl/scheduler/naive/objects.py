@@ -1,7 +1,5 @@
 """Quantities, selectors and tolerations, for the naive scheduler."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from math import ceil, floor
 

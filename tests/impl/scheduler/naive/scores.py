@@ -1,7 +1,5 @@
 """The scores, each written from the documented facts. They are multiplied by their weights."""
 
-from __future__ import annotations
-
 from collections import Counter
 from fractions import Fraction
 from math import log

@@ -1,7 +1,5 @@
 """The naive scheduler agrees with the recorded decisions of the real one, so that it can judge others."""
 
-from __future__ import annotations
-
 import gzip
 import json
 

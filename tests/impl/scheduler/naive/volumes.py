@@ -1,7 +1,5 @@
 """The filters about volumes, each written from the documented facts."""
 
-from __future__ import annotations
-
 from tests.impl.scheduler.naive.filters import MAYBE, NEVER
 from tests.impl.scheduler.naive.objects import amount, labels, matches_term, name, namespace, selects
 

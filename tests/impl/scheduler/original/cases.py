@@ -1,7 +1,5 @@
 """Random clusters with priorities, budgets and nominations, and changes after the decision. `r` is a random.Random."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from tests.impl.scheduler.clusters import HOSTNAME, POD_LABELS, THEMES, ZONE, labels, seldom, selector, situation, some, taints

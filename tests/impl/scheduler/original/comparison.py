@@ -1,7 +1,5 @@
 """Compares the reference's decision about a case with the answer of kube-scheduler's own code."""
 
-from __future__ import annotations
-
 from kubeproof.impl.scheduler import configuration
 from kubeproof.impl.scheduler.changes import matters, may_help
 from kubeproof.impl.scheduler.framework import Change, Code, ObjectInfo, PodInfo, Snapshot, schedule

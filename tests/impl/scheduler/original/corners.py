@@ -1,7 +1,5 @@
 """Random cases with rarer fields, configurations and changes than those of cases.py. Each move edits a case in place."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from kubeproof.impl.scheduler.configuration import API_VERSION, KIND

@@ -1,7 +1,5 @@
 """Builds the program in this folder: the code of kube-scheduler, without an API server."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Decisions are those of kube-scheduler's own code, and so are the changes after which it tries a pod again."""
 
-from __future__ import annotations
-
 import shutil
 from random import Random
 from subprocess import CalledProcessError

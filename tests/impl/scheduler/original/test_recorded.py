@@ -1,7 +1,5 @@
 """Rare cases, mostly of corners.py, with the answers of kube-scheduler 1.34.3. They need no Go."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from copy import deepcopy

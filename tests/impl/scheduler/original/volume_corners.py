@@ -1,7 +1,5 @@
 """Random cases about all kinds of volumes, each with the profile of its scheduler."""
 
-from __future__ import annotations
-
 from tests.impl.scheduler import clusters
 from tests.impl.scheduler.clusters import CLAIMS, LATE, ZONE, maybe, nothing, seldom, some
 from tests.impl.scheduler.original.cases import TIMES

@@ -5,8 +5,6 @@ counterpart of ../causality.py for long histories. It only says yes or no; on a 
 records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.compiled.order import IGNORED, Order, classify_operation

@@ -8,8 +8,6 @@ Input that these loops do not model, such as a malformed operation, is *unusual*
 checker.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 

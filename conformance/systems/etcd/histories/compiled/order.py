@@ -5,8 +5,6 @@ confirm.py can allocate the arrays. `arrange` then does a counting sort by revis
 respects real time. replay.py checks the responses themselves. records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.etcd.histories.compiled.records import (

@@ -9,8 +9,6 @@ numbers.
 Lists are linked, and `slots[operation]` is the next operation. This module also sets up the compiler for this folder.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ for a revoked lease or a request without a response that fits the watch events. 
 cannot explain becomes a *doubt* for the Python checker. confirm.py is the caller, and records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -5,8 +5,6 @@ and times (`list_operations`), the few operations that touch the affected keys (
 (`find_index_in_file`). records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.compiled.order import ANSWERED, UNANSWERED, classify_operation

@@ -5,8 +5,6 @@ compared with it afterwards (watches.py). `is_read_correct` checks the result of
 explains `slots`, and `words` holds the interned strings.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

@@ -5,8 +5,6 @@ Anything else, such as a nested transaction or the deletion of a range, counts a
 checker. records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.compiled.records import (

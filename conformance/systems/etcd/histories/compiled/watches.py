@@ -5,8 +5,6 @@ out of order or wrong. It does not tell which guarantee is violated. It only ret
 is suspicious, and the Python checks (../watches.py) then run on that range. records.py explains `slots`.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -6,8 +6,6 @@ the operations on that key, and on the revisions without an acknowledged write. 
 affected keys alone, while the order and the times of all others are checked with numpy.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

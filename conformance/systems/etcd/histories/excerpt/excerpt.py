@@ -5,8 +5,6 @@ excerpt has the operations on the affected keys (answers.py). If watches or read
 states of the store around their revisions (states.py). If nothing is in doubt, it is empty.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

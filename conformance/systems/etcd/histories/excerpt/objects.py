@@ -5,8 +5,6 @@ responses that belong to a suspected violation are needed as objects, for the Py
 them, and finds the file and line that each came from.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Sequence
 from typing import Any

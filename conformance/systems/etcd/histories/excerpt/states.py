@@ -4,8 +4,6 @@ When the compiled pass has doubts about watch events or reads of past revisions,
 checks. That is valid only if the replayed states do not rest on a guess about a request without a response (`has_guesses`).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

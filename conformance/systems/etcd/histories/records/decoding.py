@@ -7,8 +7,6 @@ It accepts only the common case. Anything else, such as a float, a surrogate esc
 file is then read by msgspec, which also words the errors.
 """
 
-from __future__ import annotations
-
 from codecs import IncrementalDecoder, getincrementaldecoder
 from collections.abc import Iterable
 from typing import Any

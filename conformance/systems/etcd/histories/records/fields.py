@@ -5,8 +5,6 @@ in the order of their declaration. It cannot inspect Python types, so `build_fie
 into arrays. `assign_slots` gives the offsets to code that reads records.
 """
 
-from __future__ import annotations
-
 from collections import namedtuple
 from collections.abc import Sequence
 from functools import cache

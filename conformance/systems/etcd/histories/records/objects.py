@@ -4,8 +4,6 @@ A very long history of etcd is parsed into an integer array (decoding.py) to avo
 operations that belong to a suspected violation are needed as objects after all (../excerpt).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from msgspec import Struct

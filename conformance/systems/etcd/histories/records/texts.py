@@ -5,8 +5,6 @@ values as integers. Strings are scanned, hashed and compared eight bytes at a ti
 probing. Those with escapes take a slower path (`unescape`).
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 import numpy as np

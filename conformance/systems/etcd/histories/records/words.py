@@ -5,8 +5,6 @@ such a word. Loads may reach past the end of the text, so every buffer needs MAR
 `compiled` decorator of the folder.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

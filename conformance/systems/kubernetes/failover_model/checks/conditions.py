@@ -4,8 +4,6 @@ The invariants of a search decide how much its states keep (`simplifications`), 
 is given when the states exist already, so it can read only phases, readiness, and counts that are computed from the pods.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache, partial
 from typing import Any

@@ -5,8 +5,6 @@ a disruption budget only if an eviction caused it. `History` inspects the few ki
 and notes it in the next state: permanently in `past`, or for that state only in `marks`.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from msgspec.structs import replace

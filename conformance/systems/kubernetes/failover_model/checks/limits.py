@@ -3,8 +3,6 @@
 `simplifications` declares and explains the limits. Those that are not here apply in every state, so the manual names them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions.reductions import REJECTED_MAX, is_rejected

@@ -6,8 +6,6 @@ invariants read (`setup/fidelity.py`). Only a goal of stepping by hand, and a Ru
 pods.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from functools import cache

@@ -10,8 +10,6 @@ A move may be only the first part of a sync. If later ones do more than its rest
 (`manifests/model/steps/skipping.py`). That is no ordinary order either.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import NamedTuple

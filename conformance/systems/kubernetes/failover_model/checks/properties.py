@@ -8,8 +8,6 @@
 `Properties` selects those that apply to the workload and the fault.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, lru_cache, partial

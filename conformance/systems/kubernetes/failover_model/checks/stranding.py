@@ -3,8 +3,6 @@
 That needs no further states. Such a run ends where the node is still disconnected, and no component has anything left to do.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.syncs import Syncs, is_healthy
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.workloads import Job, Workload, select_collection
 from kubeproof.conformance.systems.kubernetes.failover_model.states.items import OUTAGES, Item, Items

@@ -7,8 +7,6 @@ sync until another event, a restart or a periodic resync queues it.
 `system` enables this only for a StatefulSet with claims, whose controller depends on claims but has no event handler for them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import cache
 

@@ -5,8 +5,6 @@ changes nothing in the state. A controller that deletes some pods of such a clas
 any other choice leads to the same state under other names. And delays get their canonical names by sorting each class.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Hashable
 from functools import cache

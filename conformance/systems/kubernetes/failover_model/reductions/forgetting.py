@@ -4,8 +4,6 @@ Such *dead* parts would only tell equivalent states apart. A backup, for example
 restore can follow. Tests compare the search with one that forgets nothing.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from msgspec.structs import replace

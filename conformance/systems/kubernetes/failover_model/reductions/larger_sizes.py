@@ -3,8 +3,6 @@
 `simplifications` declares them. Each applies only where its argument holds, so a search can always ask.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

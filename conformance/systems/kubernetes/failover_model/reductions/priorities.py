@@ -6,8 +6,6 @@ reasons given in `shortcuts` hold for it too: the disruption controller counts o
 evicts a terminating pod, and a pod that is not yet ready does not affect the budget.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions import shortcuts

@@ -5,8 +5,6 @@ Keeping them would tell equivalent states apart, or make the state space infinit
 omission is safe, and tests compare the search with one that omits less. Reductions of the *order* of steps are in `shortcuts`.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.setup import gates

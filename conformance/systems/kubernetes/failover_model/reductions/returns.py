@@ -11,8 +11,6 @@ in which a Deployment can scale its ReplicaSets sooner. That changes which numbe
 neither what one ReplicaSet can do at a given size, which is all that the hazards concern, nor how many pods are created in all.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions import larger_sizes

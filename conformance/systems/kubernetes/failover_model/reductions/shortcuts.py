@@ -8,8 +8,6 @@ Each skipped state can reach an explored one without using a budget. Tests compa
 of a search without shortcuts.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import PODS_PER_NODE_MAX, Given

@@ -15,8 +15,6 @@ some share a node in the whole model too. With fewer, two leaders could newly di
 does. So its connection may as well break just before that, and the controller's pass follows immediately.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

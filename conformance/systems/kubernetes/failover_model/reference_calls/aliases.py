@@ -6,8 +6,6 @@ as different inputs. `Aliases` sits between a sync and the state. It numbers the
 component depends on these names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from operator import attrgetter
 from typing import Any

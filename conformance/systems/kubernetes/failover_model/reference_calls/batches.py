@@ -6,8 +6,6 @@ and delete them all at once. So the requests of a batch can arrive in any order,
 A delayed request is marked if the next one is in the same batch.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import groupby
 

@@ -7,8 +7,6 @@ A component keeps nothing between two syncs. The assumption is that, once its ca
 just listed all objects. The model in `informers` makes no such assumption, and tests compare the two.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Hashable, Iterable
 from functools import cache

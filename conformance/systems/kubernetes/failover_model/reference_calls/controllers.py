@@ -5,8 +5,6 @@ that controller does. Only these are explored as stale. `COLLECTORS` lists what 
 are the `kind` of a `syncs.Task`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 

@@ -11,8 +11,6 @@ The less a response tells, the more states share a path. So controllers ask for 
 enough (`View.derive`, `View.project`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from typing import Any
 

@@ -4,8 +4,6 @@ No built-in property can tell, but an invariant about phases can. So where that 
 invariant can also report one of these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ differ only on other nodes. A projection that is too narrow would lose behaviour
 which every component gets all objects.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.placing import is_always_admitted

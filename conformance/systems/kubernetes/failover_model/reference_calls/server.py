@@ -6,8 +6,6 @@ serves the request, and removes them again.
 Pods and nodes are renumbered first, so that requests which differ only in these names are served once.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from copy import deepcopy

@@ -5,8 +5,6 @@ faults meet mostly the same objects. So the objects that memoize this work are m
 a `Sharing` is active get the same ones. Any other model gets its own, which are freed with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -10,8 +10,6 @@ asks its cache for and the objects that it writes to (`dialogue`), by the respon
 (`aliases`).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cache, lru_cache, partial

@@ -4,8 +4,6 @@ The built-in properties need little of the objects, and a user's invariant may n
 states, so a search keeps only those that its invariants read.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The feature gates that change a failover, for a cluster that does not have the defaults of its release."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, cast
 

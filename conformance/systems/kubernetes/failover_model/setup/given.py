@@ -5,8 +5,6 @@ in the header of a Run, so a counterexample can be replayed without the files. I
 containers, except in the `originals`, which are kept only for invariants.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta, Struct

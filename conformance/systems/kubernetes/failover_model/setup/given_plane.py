@@ -4,8 +4,6 @@ conformance/failover_search/ makes a `GivenPlane` of the user's files. It is pla
 counterexample can be replayed without them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from fractions import Fraction
 from typing import Annotated, Literal

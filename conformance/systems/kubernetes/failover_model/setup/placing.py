@@ -1,7 +1,5 @@
 """Where the scheduler can put the pods of a user's workload, beyond what the objects of a state tell it."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import PODS_PER_NODE_MAX
 from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import Object

@@ -5,8 +5,6 @@ state (`has_converged`). A built-in workload is called `web`, and each of its po
 node reveal a scheduling error. A user's workload is of the same classes, with the name and the fields that are `given`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from copy import copy
 from functools import cache

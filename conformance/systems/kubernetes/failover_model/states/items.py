@@ -8,8 +8,6 @@ Pods and nodes are identified by *tokens* such as `pod-0` and `node-1` wherever 
 rename them by text substitution (`symmetry`).
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable, Hashable, Iterable, Mapping

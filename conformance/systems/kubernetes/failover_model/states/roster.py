@@ -4,8 +4,6 @@ The checks of a reconfiguration are those of the reference (impl/etcd/configure.
 failure, and a learner that has started has caught up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from enum import StrEnum
 from typing import Literal, NamedTuple, cast

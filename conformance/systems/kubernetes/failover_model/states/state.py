@@ -7,8 +7,6 @@ The functions here carry the delays over to the next state. They mark the copies
 renamings of symmetry reduction.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cache, lru_cache
 from typing import NamedTuple

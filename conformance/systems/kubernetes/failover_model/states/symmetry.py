@@ -8,8 +8,6 @@ The result need not be perfect. Any renaming gives an equivalent state, and if t
 search only takes longer.
 """
 
-from __future__ import annotations
-
 import sys
 from bisect import bisect
 from collections import defaultdict

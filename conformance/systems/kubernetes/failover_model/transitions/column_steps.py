@@ -6,8 +6,6 @@ objects that it needs. A new workload needs no change here, and neither does a n
 its moves for one state at a time. Tests compare the two searches state by state.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from operator import add

@@ -5,8 +5,6 @@ A step outdates the copies that delays have of the objects which it changes, and
 bound. Nearly every transition goes through here, so each stage is memoized by the little that it depends on.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions import classes, reductions

@@ -8,8 +8,6 @@ Renaming is the expensive part, and concerns only the objects that mention a pod
 other, `plain` ones are processed and cached separately.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache

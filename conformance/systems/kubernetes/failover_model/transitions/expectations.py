@@ -11,8 +11,6 @@ a pod has ended or been deleted by then, since otherwise the n pods are as good 
 A stale sync and the delivery that satisfies its expectations are one move, so no state needs the expected number itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

@@ -10,8 +10,6 @@ The scenarios `etcd-...` and `raft-...` explore why.
 Kinds of fault can be mixed. They share the budget `faults`, so each fault of a path is of any of these kinds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import cache, lru_cache, partial
 from itertools import permutations

@@ -4,8 +4,6 @@ They follow all other moves of a state, which so keep their numbers. Once an adm
 whose machines are lost by name, and whose outages last until a step repairs them. A restore ends the maintenance.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace

@@ -12,8 +12,6 @@ budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allo
 applies it with `effects`. `column_steps` calls the same functions for many states at once.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Hashable, Sequence
 from functools import cache, partial
 from typing import NamedTuple

@@ -10,8 +10,6 @@ So does one more: a user deletes a pod by force. Searches assume that no user do
 pod of a StatefulSet runs once (k8s.io/docs/tasks/run-application/force-delete-stateful-set-pod).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple

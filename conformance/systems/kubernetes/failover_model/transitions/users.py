@@ -4,8 +4,6 @@ Each function returns an `Operation`: the API request, and the budget that limit
 chooses the operations that apply to a workload, and `steps` interleaves them with the controllers' syncs.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

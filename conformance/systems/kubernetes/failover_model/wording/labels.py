@@ -4,8 +4,6 @@ Many moves are variants of one step: a sync, the same sync with a delayed write,
 result. They share a headline, and each has a few words on how it differs. `narration` has the whole sentence of a step.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from functools import cache

@@ -7,8 +7,6 @@ changes of leader. Replicas are interchangeable, so the next leader is simply th
 People read numbers from 1, as in all other commands. Runs and the Python API number from 0, since programs depend on that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Mapping
 
 from msgspec import Struct

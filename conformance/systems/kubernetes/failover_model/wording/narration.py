@@ -5,8 +5,6 @@ only through the `names`. Each step also gets a machine-readable form (`transcri
 that could come next.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 

@@ -30,8 +30,6 @@ A search of your own files adds two `options`, so that the Run can be replayed w
 the model has read it, and `invariants` has your invariants in the form that they have in kubeproof.toml.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Literal

@@ -5,8 +5,6 @@ server, and turns the first rejection into an error at the line of the offending
 already been admitted by their cluster, so they are written directly to the store where they are needed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Names the tool that applies an application, since Helm, Argo CD and Flux order the same manifests differently."""
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref

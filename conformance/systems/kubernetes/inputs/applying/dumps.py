@@ -5,8 +5,6 @@ two. `infer_replica_sets` rebuilds them from the pods' owner references and `pod
 recognized as those of their Deployment, also in the middle of a rollout.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found

@@ -5,8 +5,6 @@ its pods could run. So `assume_missing` makes up a plausible object for each, to
 `kubeproof manifests` lists as an assumption.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -11,8 +11,6 @@ give that option. It assumes Argo CD instead if an object has only Argo CD's ann
 deletions and failures, are not run.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Literal, NamedTuple

@@ -4,8 +4,6 @@
 finished pod can block a drain, so `revive_finished_jobs` adds Jobs for those in a dump.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import count
 

@@ -5,8 +5,6 @@ field of the new manifest is set. One that only the last manifest had is removed
 including those that the API server has defaulted. So `serviceAccount` keeps the name of a `serviceAccountName` that is removed.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from typing import Any

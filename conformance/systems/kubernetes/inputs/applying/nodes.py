@@ -6,8 +6,6 @@ zone, and each node can hold every pod. Nodes get the labels that pods and volum
 pools of nodes. These choices are reported as assumptions.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import zip_longest

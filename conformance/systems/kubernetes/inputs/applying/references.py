@@ -5,8 +5,6 @@ environment and volumes. `kubeproof manifests --from` compares them with what a 
 longer be created, scheduled or started.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ workload without the field keeps the number that the cluster has, and every numb
 `kubeproof manifests` and `kubeproof schedule` both start from these numbers.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 

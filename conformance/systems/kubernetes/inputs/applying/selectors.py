@@ -1,7 +1,5 @@
 """Reads the selectors and references of manifests that no API server has validated, such as routes and monitors."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, Literal, NamedTuple

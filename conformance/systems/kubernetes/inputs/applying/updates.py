@@ -6,8 +6,6 @@ update (`merging`) as a dry run. If that is rejected, the error names the fields
 safely.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

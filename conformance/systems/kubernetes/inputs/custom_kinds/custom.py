@@ -7,8 +7,6 @@ A custom object that has pods but no description, or that uses a feature which i
 `LeftOut`. The verdict is then `unknown` instead of `holds`.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ and how to fill that object's spec from their fields. A `Limitation` names a fea
 verdict becomes `unknown`. Users can add descriptions in their configuration, and `custom` applies them.
 """
 
-from __future__ import annotations
-
 import tomllib
 from functools import cache
 from pathlib import Path

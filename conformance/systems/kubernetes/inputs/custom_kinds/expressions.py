@@ -10,8 +10,6 @@ A template (`shape`) is a nested table. `fill` evaluates it for a custom object:
 object.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

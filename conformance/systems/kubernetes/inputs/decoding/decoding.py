@@ -5,8 +5,6 @@ assigns namespaces as Helm and kubectl would, and rejects unknown fields. It als
 aside, such as custom resources, Helm hooks and Secrets, so that later stages can use these, and reports can name them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence

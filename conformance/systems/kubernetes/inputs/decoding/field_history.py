@@ -4,8 +4,6 @@ The reference has one schema for all releases. By itself, that would take a fiel
 that the user's cluster does not know yet. The table has what was added or removed after 1.25.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple

@@ -6,8 +6,6 @@ convert between a list of keys and the API server's notation, `spec.containers[0
 line.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches

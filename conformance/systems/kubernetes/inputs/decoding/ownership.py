@@ -7,8 +7,6 @@ A wrong "harmless" would let a check pass without the workloads, while a wrong "
 unknown kind is an owner as soon as its name or one of its fields suggests it.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Finds the versions of Kubernetes that the objects of a dump report."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -4,8 +4,6 @@ An API server drops unknown fields, but a trace that another program has written
 field for omitted. The keys become warnings of the running check (run/reading/unread.py).
 """
 
-from __future__ import annotations
-
 from functools import cache
 from string import ascii_uppercase
 from typing import Any

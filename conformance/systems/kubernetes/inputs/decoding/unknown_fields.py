@@ -1,7 +1,5 @@
 """Decides which of the fields that the reference's schema lacks are errors in the user's release."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.settings.releases import ReleaseChoice, choose_release

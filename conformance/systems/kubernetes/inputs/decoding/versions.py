@@ -5,8 +5,6 @@ and the others are errors. A misspelt built-in kind is an error too, since it wo
 unchecked. `decoding` calls this for every manifest.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from difflib import get_close_matches
 

@@ -9,8 +9,6 @@ renders each chart as an installation, never as an upgrade. It refuses options o
 and a common label that the kustomization already has, unless that label is forced.
 """
 
-from __future__ import annotations
-
 import glob
 import json
 import os

@@ -4,8 +4,6 @@
 tells what it depends on, and `verify --base` can tell whether a pull request has touched it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence

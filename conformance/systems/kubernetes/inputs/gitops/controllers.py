@@ -7,8 +7,6 @@ An unset variable is refused since kustomize-controller 1.9, or with `StrictPost
 it becomes empty, with a warning. Post-renderers patch hooks since helm-controller 1.6, except with `UseHelm3Defaults`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 

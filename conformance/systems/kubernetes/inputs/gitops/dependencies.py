@@ -4,8 +4,6 @@ Flux applies an owner only once those that it names are ready. Applications are 
 assumption of each. But owners that wait for each other are never applied, nor is one that needs an object which nothing has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ Both write their options into the file. An overlay around it would differ: prefi
 its `replicas` and `images`. The sources are `GenerateManifest` of fluxcd/pkg, and util/kustomize of Argo CD.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

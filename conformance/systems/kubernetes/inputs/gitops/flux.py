@@ -15,8 +15,6 @@ A HelmRelease renders as Helm does, and waits for its workloads and Jobs. Like a
 that its CustomResourceDefinition (CRD) lacks.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from base64 import b64decode

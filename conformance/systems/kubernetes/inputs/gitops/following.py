@@ -5,8 +5,6 @@ first, and a place that another one deploys is no root. Each root stands for one
 values, and applications their neighbours.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

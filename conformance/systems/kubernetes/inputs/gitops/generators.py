@@ -4,8 +4,6 @@ The generators `list` and `git`, and a `matrix` of them, need only the repositor
 make the ApplicationSet `unknown`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

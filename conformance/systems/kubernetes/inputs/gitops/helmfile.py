@@ -3,8 +3,6 @@
 Each environment stands for a cluster. A chart stays an application by itself unless the values of a release of it are known.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -4,8 +4,6 @@ Helm marks each object with its release, and refuses a release whose object has 
 pkg/action/validate.go). It does not check hooks or the folder crds/.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from itertools import combinations
 

@@ -3,8 +3,6 @@
 The rules are those of helmfile 1.5. A repository does not show its version, so no refusal is certain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
 

@@ -4,8 +4,6 @@ Helm evaluates the templates, since it has the same language and most of the fun
 read a file, so a helmfile with them is `Unavailable`. The variables of this process are never read.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 import re

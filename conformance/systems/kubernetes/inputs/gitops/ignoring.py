@@ -4,8 +4,6 @@ The patterns are those of git. They stand in `.sourceignore` files in any folder
 Unlike in git, the last pattern that matches decides for each file, even below a folder that is ignored.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ A pull request needs the objects of all owners on both sides, since they may bea
 an owner that no changed file reaches costs a digest of its files. Nothing is mirrored, rendered, parsed or traced for it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -5,8 +5,6 @@ application of their own. Without them, a verdict would not be that of the clust
 seem to leave the workloads alone.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds the patch that has given a field to an object, so that a mistake in it is reported once, and where it is written."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

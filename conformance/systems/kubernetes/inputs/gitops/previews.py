@@ -5,8 +5,6 @@ later change of the version shows no templates. So the edit is checked now, with
 application stays as it is, since only a name links the two charts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 A global project or a scoped repository may permit more than the repository shows, so a refusal makes the application `unknown`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase

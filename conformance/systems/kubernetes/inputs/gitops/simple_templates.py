@@ -3,8 +3,6 @@
 Most templates of values have no more. A start of Helm for each release and environment would take much of a check's time.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -5,8 +5,6 @@ whose value is encrypted or outside the repository stays as it is written. That 
 `find_decisive` finds those that stand anywhere else.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -4,8 +4,6 @@ Without `goTemplate`, `{{name}}` is replaced by a parameter. With it, each text 
 ones need no program. Anything else is left to Helm, which has the same language and functions.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence

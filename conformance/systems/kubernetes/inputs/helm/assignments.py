@@ -4,8 +4,6 @@ Helm parses each value itself, so lists, escapes and types are its own. Values m
 Helm's errors may contain them in any form, so `rendering` quotes only a run that has got their `mask`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

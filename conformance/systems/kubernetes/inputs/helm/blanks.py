@@ -4,8 +4,6 @@ Unlike other placeholders (mending/placeholders.py), they are filled in the obje
 switches templates on and off.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator
 from copy import deepcopy

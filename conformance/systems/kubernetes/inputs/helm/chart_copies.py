@@ -3,8 +3,6 @@
 `helm template` has no option for much of what a real installation knows, so kubeproof edits a copy of the templates instead.
 """
 
-from __future__ import annotations
-
 import re
 import tarfile
 from collections.abc import Callable, Iterator, Mapping

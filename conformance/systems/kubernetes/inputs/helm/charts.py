@@ -4,8 +4,6 @@ A remote chart may be in a folder that the user names, on a listed host, or in H
 command that fetches it. `assemble` does what `helm dependency build` would, but without writing to the repository.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

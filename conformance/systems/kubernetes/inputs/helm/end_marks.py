@@ -3,8 +3,6 @@
 The mark is a hook, since Helm prints these last, with unknown kinds at the end and in the order of their names.
 """
 
-from __future__ import annotations
-
 import gzip
 import tarfile
 from pathlib import Path

@@ -4,8 +4,6 @@ A chart keeps a random password or the size of a claim by looking it up, but und
 call is rewritten into one of a template that knows these objects. No cluster is asked.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64encode

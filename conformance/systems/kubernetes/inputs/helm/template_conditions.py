@@ -5,8 +5,6 @@ It follows `if`, `with`, `range` and `else`, and evaluates the conditions that o
 unless the values show that it is not.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 import re

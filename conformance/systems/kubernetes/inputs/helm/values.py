@@ -5,8 +5,6 @@
 be read just yields no keys.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -6,8 +6,6 @@ trace rendered objects back to their files, and `remote_parts` to download bases
 kustomize runs offline.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable, Iterator

@@ -8,8 +8,6 @@ What can be downloaded is not remote in this sense (`remote_parts`).
 The repository is only read. kustomize runs in a mirror of symbolic links, which has the edited files.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Replaces the URLs and remote charts of a kustomization by downloaded copies, so that kustomize itself stays offline."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 A decoder stops at its first error. So each such field gets a value of its type, or is dropped, until the object is valid.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -4,8 +4,6 @@ Each becomes the same valid name wherever it stands, so selectors and references
 `defects` mends the field.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from copy import deepcopy

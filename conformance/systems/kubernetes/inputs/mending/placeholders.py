@@ -4,8 +4,6 @@ This concerns only charts that nothing in the repository deploys. Their defaults
 or say `<your-domain>`. A value that the change itself has turned into a placeholder is not filled in.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

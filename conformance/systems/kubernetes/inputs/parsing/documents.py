@@ -7,8 +7,6 @@ is looked up only when a message needs it.
 Input is often pasted from a terminal, so prompts, commands and Markdown fences between the objects are skipped.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

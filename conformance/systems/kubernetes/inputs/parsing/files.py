@@ -5,8 +5,6 @@ to lists, or a release that Helm has printed. `read_manifests` unpacks them all,
 such as one page of a longer list or a missing `---`. The objects themselves are validated later, by `decoding`.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Iterator, Sequence

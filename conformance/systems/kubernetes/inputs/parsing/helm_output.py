@@ -5,8 +5,6 @@ and warnings. None of that is valid YAML. `documents` calls `strip_helm_output` 
 deleting them, so that line numbers in error messages stay correct.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Reads what it can of a file with broken documents, and tells those apart by something that outlasts an edit."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Hashable

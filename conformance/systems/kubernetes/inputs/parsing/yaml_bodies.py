@@ -6,8 +6,6 @@ Duplicate keys must survive, and keys must stay on their lines, so that errors c
 directly from the events of PyYAML's parser.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

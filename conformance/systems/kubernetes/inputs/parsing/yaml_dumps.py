@@ -5,8 +5,6 @@ which indentation alone tells where an entry ends. So the text is split into ent
 but the plainest scalars go to yaml_bodies.py, which also is the oracle in tests. Equal parts of the result are one object.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Sized

@@ -3,8 +3,6 @@
 They run in the working directory, as they do for a real input, since a version manager selects their versions by that.
 """
 
-from __future__ import annotations
-
 import errno
 import re
 import shutil

@@ -4,8 +4,6 @@ On Linux, unshare(1) starts it in an empty network namespace, which costs about 
 system forbids namespaces, only the variables of proxies remain. Go ignores these for loopback, and any program is free to.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

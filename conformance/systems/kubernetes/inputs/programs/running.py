@@ -1,7 +1,5 @@
 """Runs a program that reads the repository, and returns its output."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Mapping, Sequence

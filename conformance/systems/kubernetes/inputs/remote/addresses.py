@@ -1,7 +1,5 @@
 """Parses the addresses of remote inputs. The grammar is narrow, so that git and Python cannot disagree about a host."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 from urllib.parse import parse_qsl

@@ -1,7 +1,5 @@
 """Verifies and unpacks a downloaded archive."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import shutil

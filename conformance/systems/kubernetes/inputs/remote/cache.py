@@ -9,8 +9,6 @@ A download is removed after 30 days without use. With `--base`, the host is not 
 or helmfile that the change does not reach, unless an invariant has changed or is checked across applications.
 """
 
-from __future__ import annotations
-
 import atexit
 import hashlib
 import os

@@ -3,8 +3,6 @@
 `helm pull --repo` would download the index for each chart, and send the credentials to whichever host the index names.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterator

@@ -4,8 +4,6 @@
 that is not understood is satisfied by nothing, so a doubt ends in `unknown` rather than in the wrong chart.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Runs curl for a download. It starts much faster than Helm, and takes neither a password nor a query to another host."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

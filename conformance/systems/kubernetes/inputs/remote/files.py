@@ -1,7 +1,5 @@
 """Gets a single file by its URL: manifests, a patch, values, or the archive of a chart."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import suppress
 from pathlib import Path

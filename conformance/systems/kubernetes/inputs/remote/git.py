@@ -4,8 +4,6 @@ git follows a redirect only on the same host, follows no submodule by itself, an
 may record a URL with a token, is temporary.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 import re

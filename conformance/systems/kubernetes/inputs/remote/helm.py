@@ -1,7 +1,5 @@
 """Runs Helm for a download. It has the user's logins, but caches of its own, and no plugin that a server could name."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

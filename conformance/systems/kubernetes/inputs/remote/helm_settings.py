@@ -1,7 +1,5 @@
 """Finds what the user has given to `helm repo add` and `helm registry login`, where `helm env` would."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

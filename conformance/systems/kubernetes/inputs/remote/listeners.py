@@ -6,8 +6,6 @@ loopback, and passes these sockets to kubeproof, whose proxy accepts their conne
 Its arguments are the descriptor of a Unix socket, the addresses as HOST:PORT with commas between them, and the command.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import socket

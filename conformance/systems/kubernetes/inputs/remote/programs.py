@@ -1,7 +1,5 @@
 """Runs the program of a download within the limits, so that it reaches only the listed hosts."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

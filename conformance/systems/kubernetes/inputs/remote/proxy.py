@@ -4,8 +4,6 @@ It does not decrypt, so the program checks certificates and sends credentials as
 each connection and counts its bytes. It runs in a thread that ends with the program, since workers are forked later.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

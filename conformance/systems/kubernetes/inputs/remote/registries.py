@@ -3,8 +3,6 @@
 Both programs read the logins of `helm registry login` and `docker login`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

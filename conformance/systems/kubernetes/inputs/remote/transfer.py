@@ -5,8 +5,6 @@ Helm would give a repository's password to a subdomain or another port, and the 
 host. So such a download may go there only after `helm repo add --pass-credentials`.
 """
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterable, Sequence

@@ -3,8 +3,6 @@
 The rules are those of Go's `httpproxy`. Like git, it also takes ALL_PROXY.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -5,8 +5,6 @@ without an error. Nobody can list what later versions will add. So this module l
 mistake of the input. Only those can be old errors (manifests/pull_requests/old_errors).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -5,8 +5,6 @@ Against a cluster, `.Capabilities` has its version, and each `group/version` and
 ones, and `--api-versions` only appends to these. So each use of the list in a chart is rewritten to take only the appended part.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections.abc import Iterable, Iterator

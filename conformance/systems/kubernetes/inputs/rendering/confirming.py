@@ -5,8 +5,6 @@ pass. So an output is trusted immediately only if it proves that it is complete.
 it recurs, and if the program can process a trivial input afterwards. A healthy run without errors thus starts no further program.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 

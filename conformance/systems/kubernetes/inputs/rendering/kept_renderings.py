@@ -4,8 +4,6 @@ The output may have Secrets, and CI may share its cache. So an entry is masked w
 inputs: only someone who could render it can read it.
 """
 
-from __future__ import annotations
-
 import os
 import zlib
 from collections.abc import Callable

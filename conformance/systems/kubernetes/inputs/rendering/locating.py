@@ -5,8 +5,6 @@ comment names the template. kustomize gives no such hint, so its objects are mat
 and name. `rendering` uses both.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable

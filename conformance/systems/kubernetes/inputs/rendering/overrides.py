@@ -1,7 +1,5 @@
 """The values that a user gives to charts with `--values`, `--set` and `--set-string`, on top of those of a deployer."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 

@@ -7,8 +7,6 @@ The input may be a stranger's pull request. So neither program gets plugins, a p
 (programs/isolation.py).
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

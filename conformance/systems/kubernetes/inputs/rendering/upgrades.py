@@ -4,8 +4,6 @@ An upgrade sets `.Release.IsUpgrade`, and counts `.Release.Revision` up (pkg/act
 an upgrade, and each hook runs in the operations that render it. Argo CD always renders an installation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path

@@ -4,8 +4,6 @@ A right key need not change any object: it may repeat a default, or belong to a 
 first. They may also compute a key, so one that they do not name is unused only if the chart renders the same without it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

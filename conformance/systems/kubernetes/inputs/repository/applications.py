@@ -7,8 +7,6 @@ Repositories also contain YAML that is no manifest, stray patches, and several v
 `production/`. Most of this module consists of heuristics that sort these out.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -5,8 +5,6 @@ working tree, its index and its list of worktrees stay as they are, and no hook 
 marked `export-ignore`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Tells whether a file that no application reads could be deployed, and which entry of `manifests` would check it."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Recognises what git leaves in place of a file's content: a pointer of Git LFS, or the ciphertext of git-crypt."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

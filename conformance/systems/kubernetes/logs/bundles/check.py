@@ -4,8 +4,6 @@ The readers raise InvalidInput in the middle of their work, which leaves their s
 invalid line, and the check starts again. What is cut off is named, and is a gap if it could change a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Splits a bundle into the parts that may have logs or objects: files, members of archives, and sections of a text."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

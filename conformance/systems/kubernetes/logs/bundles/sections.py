@@ -4,8 +4,6 @@ The first has lists of objects, and between them the log of each container, from
 (kubectl, pkg/cmd/clusterinfo). The second has a heading such as `==> etcd [c72ed6eb4d5a] <==` before each log.
 """
 
-from __future__ import annotations
-
 import mmap
 import re
 import tempfile

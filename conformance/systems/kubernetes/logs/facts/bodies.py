@@ -5,8 +5,6 @@ the request: in `metadata` for an update, in DeleteOptions for a deletion or an 
 `parse_body` gives the readers one `Body` for all of them. For speed, the rest of the object stays undecoded.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -8,8 +8,6 @@ judge.py feeds `Clocks` the requests in revision order. Rules then ask it for th
 in which that must have taken effect.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -5,8 +5,6 @@ differ: items of lists have no `kind`, managedFields may be omitted, one copy ma
 empty values may be left out. `compare` normalizes these, so that the rules report only real differences.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple

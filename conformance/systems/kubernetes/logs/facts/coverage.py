@@ -5,8 +5,6 @@ delivered no event for a pod, that pod did not change in between. The history as
 rule about lost events asks `streams` which watches should have delivered a change.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from operator import attrgetter

@@ -7,8 +7,6 @@ quantities, and webhooks mutate objects. So an absent field is usually no loss.
 An audit event does not tell a merge patch from a strategic one, so an item of a list may be at any position.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from fractions import Fraction

@@ -10,8 +10,6 @@ The first two are checked in the order of their resourceVersion, `at`, which is 
 is a line number, counted over all files. Times are seconds since the epoch, on the clock with the number `clock` (clocks.py).
 """
 
-from __future__ import annotations
-
 from msgspec import Struct
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Lease

@@ -4,8 +4,6 @@ So verdicts.py can tell a property that holds from one whose violation these log
 the clocks, or on a store that has lost nothing, and are withdrawn if later lines refute that.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Hashable, Sequence
 from itertools import count

@@ -5,8 +5,6 @@ reads, such as a pod's nodeName or a Lease's holder. The decoder skips all other
 needed. `Document` is what readers decode from any response, and DECODERS has the richer types of some resources.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ sorts each run of RUN_BYTES, writes it in small batches to a temporary file (`Sp
 Worker processes write to a shared Spill, and send their parent only the positions of their batches.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import weakref

@@ -5,8 +5,6 @@ wrong collection differs from that in an owner which is written, read or listed 
 dependent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import NamedTuple

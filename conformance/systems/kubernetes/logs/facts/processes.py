@@ -8,8 +8,6 @@ Readers record actors and their requests for Leases in `Processes`. The rules ab
 `Role`, which also says if the attribution is ambiguous.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 PROPERTIES gives each property its id, its sentence for users, and what logs must contain for it to be checked.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects import uids

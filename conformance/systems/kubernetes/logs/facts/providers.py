@@ -4,8 +4,6 @@ Their users cannot change the audit policy, reach etcd or restart a component, s
 provider shows in the envelope of its export, or in the users as which its own components write.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

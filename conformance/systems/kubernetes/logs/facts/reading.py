@@ -5,8 +5,6 @@ functions turn such parts of the Kubernetes API into facts (facts.py). `Context`
 such as clocks and watch streams, and `SortedFacts` receives their facts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ Recorded lines say only that they are "reduced". So a further field, as in OF_LE
 would seem to lack it.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 Selection = dict[str, Any]

@@ -4,8 +4,6 @@ Rules need this to decide whether an object should have been in a list, or deliv
 term that is not understood gives None instead of a guess, so it cannot cause a false violation.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any, TypedDict

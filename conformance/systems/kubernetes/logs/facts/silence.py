@@ -5,8 +5,6 @@ watches tell how far one should have come. When a stalled watch closes, this mod
 The rule for `watch_makes_progress` then checks whether the watch has missed a change before it.
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS

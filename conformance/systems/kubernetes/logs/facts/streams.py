@@ -5,8 +5,6 @@ of each object, against which rules/events.py checks the next one for order and 
 revision ranges in which it must have delivered every change. coverage.py combines the spans of all streams.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import NamedTuple
 

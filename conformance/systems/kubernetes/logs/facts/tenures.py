@@ -5,8 +5,6 @@ successor's tenure, and `Unfenced` collects such writes. The rules about leader 
 them on the timeline.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

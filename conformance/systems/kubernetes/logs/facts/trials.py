@@ -4,8 +4,6 @@ In other logs a failure proves nothing, since a fault may have been active. read
 rules/trials.py checks them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ A lost line or two put only their namespaces in doubt. Gaps in more objects sugg
 and then any object may lack writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Set
 from dataclasses import dataclass, field
 from math import inf

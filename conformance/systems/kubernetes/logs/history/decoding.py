@@ -4,8 +4,6 @@ writes.py calls it for each version, so it skips the fields that no rule reads, 
 part of an object, namely its metadata or its `scale`. Then the object is rebuilt from its previous version where that is safe.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any, TypedDict
 

@@ -9,8 +9,6 @@ query of a rule, and tells three cases apart:
 - They may lack whole objects. The query raises `Unrecorded`, unless the rule says that further objects would excuse nothing.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager

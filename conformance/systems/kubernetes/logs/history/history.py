@@ -9,8 +9,6 @@ a watch, an update's precondition, or revisions without a gap. Only within that 
 changed.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator
 from typing import NamedTuple

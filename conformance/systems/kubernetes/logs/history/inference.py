@@ -12,8 +12,6 @@ Nothing can be inferred from the following writes, so the object is unknown unti
 - concurrent patches whose order matters, or a `deletecollection` with a selector.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 

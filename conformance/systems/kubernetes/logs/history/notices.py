@@ -5,8 +5,6 @@ describes each event as a self-contained, serializable "notice", such as "this o
 notices into writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from msgspec import Struct

@@ -7,8 +7,6 @@ An audit event does not say whether a patch is a merge patch or a strategic one,
 matters, it raises `UnknownEffect` instead of guessing. Every patch that it accepts has the same result if it is applied twice.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.effects import UnknownEffect

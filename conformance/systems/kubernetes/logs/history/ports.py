@@ -5,8 +5,6 @@ as when one has named the node itself, the end of either removes the port from t
 that has it. That may be days later, so the recent states of the rules do not suffice.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from math import inf

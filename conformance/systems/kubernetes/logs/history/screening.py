@@ -4,8 +4,6 @@ If there is none, the exception is a bug of kubeproof (objects/validity.py). The
 imported only then.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from functools import partial

@@ -8,8 +8,6 @@ always goes after the creation of its own object, and before that of the next on
 judge.py passes such responses on some seconds after the versions of the same time, so `Sequencer` buffers versions until then.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from heapq import heappop, heappush

@@ -8,8 +8,6 @@ The rules accept whatever a stale cache justifies, but logs do not show caches. 
 write that a longer one explains is only in doubt. Its input is only notices (notices.py), so it can run in a worker process.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence, Set

@@ -12,8 +12,6 @@ Apart from sweeps, only the requests for objects that the rule has read count, s
 hides a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from math import inf
 

@@ -4,8 +4,6 @@ An audit event has the body as it was sent, and its annotations have the patch o
 tallies.py undoes these patches and runs the rule again. If it then holds, the webhook has broken it, and not the sender.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import takewhile
 from typing import Any

@@ -10,8 +10,6 @@ handles what logs omit:
 tallies.py feeds it with notices (notices.py), and gets the writes by callbacks.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 These are members of Raft that campaign repeatedly or jump ahead, and failed requests for Leases. A series gets one sentence.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable
 from itertools import pairwise

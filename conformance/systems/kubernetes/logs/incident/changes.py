@@ -1,7 +1,5 @@
 """Adds the state of the control plane (state/) to the incident: a band and a sentence for each failure, and the outages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from msgspec import structs

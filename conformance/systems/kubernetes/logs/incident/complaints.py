@@ -5,8 +5,6 @@ kubelet. But every healthy process logs errors, too. So an error counts only if 
 it for a while. ordinary.py calls this module with the parsed logs.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 A Lease that stays expired violates no safety property. It is an outage, and so a period of the state (state/).
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

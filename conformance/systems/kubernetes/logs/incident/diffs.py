@@ -4,8 +4,6 @@ An audit event has kilobytes of JSON, of which a write changes a few fields. wor
 instead. Bookkeeping that changes with every write is left out, and confidential values are hidden, since reports get shared.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any

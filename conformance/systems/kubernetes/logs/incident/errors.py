@@ -5,8 +5,6 @@ are drawn here, too: a kubelet or an API server renews a Lease only to show that
 ordinary.py calls this module with the parsed logs.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence

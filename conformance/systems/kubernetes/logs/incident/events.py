@@ -4,8 +4,6 @@ To check logs of any size, the checker forgets these, and cites only files and l
 draws from here. The verdict is decided by then, so what cannot be read again, such as a pipe, is skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from datetime import datetime

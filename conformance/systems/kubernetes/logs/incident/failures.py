@@ -4,8 +4,6 @@ A component gets Forbidden until the API server has loaded its roles. An audit l
 by an access that the component did not use just before, and is granted soon after.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import defaultdict

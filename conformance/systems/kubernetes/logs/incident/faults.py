@@ -4,8 +4,6 @@ ordinary.py calls it with the parsed logs. To keep the story short, a crash loop
 that is printed twice counts once. What a temporary etcd on a copy of the data logs is labelled as such, or omitted.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence

@@ -5,8 +5,6 @@ really held it (a `Tenure`), and what a former leader still wrote afterwards (`U
 verdicts.py then adds the others.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -4,8 +4,6 @@ A member logs every few seconds which peer it cannot reach. It cannot know wheth
 sentence names both ends. If a log shows that one end has exited, then that is the cause, and the link is not drawn.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from math import inf

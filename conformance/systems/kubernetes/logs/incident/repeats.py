@@ -4,8 +4,6 @@ A "run" is a series of such lines without a long pause. campaigns.py uses it for
 loops.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 

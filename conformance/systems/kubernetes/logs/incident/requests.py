@@ -5,8 +5,6 @@ that fail with Forbidden or an error of the server are drawn with that error. Th
 for it (commands/check/time_axis.py).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from http import HTTPStatus

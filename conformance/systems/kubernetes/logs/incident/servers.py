@@ -4,8 +4,6 @@ A server sends requests to itself every ten seconds, under a uid of its process.
 stopped, or its log was copied earlier. So the silence counts as a fault only if a leader has stopped renewing at the same time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import chain, pairwise
 from operator import attrgetter

@@ -4,8 +4,6 @@ The components of a control plane start concurrently. So each gets "connection r
 Forbidden until that has created the default roles. These errors stay on the timeline, but a report does not open with them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from math import inf

@@ -5,8 +5,6 @@ state, a stall that spans it, or the links between members of etcd that break wi
 be a coincidence, so it is offered as a sign, and never as the cause.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from pathlib import PurePath
 

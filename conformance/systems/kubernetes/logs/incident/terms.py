@@ -5,8 +5,6 @@ must often be inferred, since a killed leader logs nothing: then it is when the 
 steps down long after its successor's election is drawn as stale.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -5,8 +5,6 @@ them. The other modules of this folder add them. `build_incident` exports all la
 the terminal to print as sentences: the changes around the start of the incident, and a few hints.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Formats durations and the names of Leases for the sentences of the incident timeline, so that all lanes word them alike."""
 
-from __future__ import annotations
-
 
 def shorten_lease_name(lease: str) -> str:
     """Return a Lease's name without the usual namespace, kube-system."""

@@ -5,8 +5,6 @@ requests.py offers the events of the logs to `Workloads`, and then asks for the 
 cited write.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from collections.abc import Iterable

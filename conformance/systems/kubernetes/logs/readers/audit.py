@@ -12,8 +12,6 @@ Times are in UTC with microseconds. `objectRef.resourceVersion` is the version t
 (`target.name`). An event without bodies still says that its object existed, or did not, and who has written it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from datetime import datetime

@@ -5,8 +5,6 @@ response (docs/kubernetes-logs.md). Such a log has no objects. But all its times
 real-time order of requests, even across API servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, NamedTuple

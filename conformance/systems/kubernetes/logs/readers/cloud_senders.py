@@ -4,8 +4,6 @@ With `--use-service-account-credentials`, a controller has its own user, which m
 all share a user that the provider has named. In both cases the user agent ends with the name of the controller's client.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

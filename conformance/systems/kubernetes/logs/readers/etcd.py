@@ -4,8 +4,6 @@ An etcd revision is a Kubernetes resourceVersion, and a key such as /registry/po
 tell which object was created, changed or deleted at each revision, independently of any API server. The values are not decoded.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import msgspec

@@ -5,8 +5,6 @@ converts such a file to one event per line for audit.py, and remembers each even
 a single JSON value of any size, even on one line, so this is a streaming parser that decodes one record at a time.
 """
 
-from __future__ import annotations
-
 import codecs
 import json
 import re

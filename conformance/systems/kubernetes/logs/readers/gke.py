@@ -9,8 +9,6 @@ A request is assumed to have taken at most 5 s, lists are omitted, and gets may 
 is omitted if it may be that of a dry run. A patch of `scale`, or of the status of a pod or node, is assumed not to be one.
 """
 
-from __future__ import annotations
-
 from datetime import datetime, timedelta
 from typing import Any, TypedDict
 

@@ -5,8 +5,6 @@ two can be skipped, and the sighting is marked as a heartbeat for the matching f
 unusual falls back to the general reader.
 """
 
-from __future__ import annotations
-
 import msgspec
 from msgspec import Raw
 from msgspec.structs import replace

@@ -5,8 +5,6 @@ first tries to decode each line as it is, which is fast, and sorts out these cas
 truncated or is not JSON is skipped, and sources.py reports it as unread. Any other malformed event is an error.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Sequence
 from io import BytesIO

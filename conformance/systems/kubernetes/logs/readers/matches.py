@@ -4,8 +4,6 @@ Like grep, it searches whole blocks, and finds the bounds and the number of a li
 fast as to test each line. The verdict is decided by then, so what cannot be read again, such as a pipe, is skipped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any

@@ -6,8 +6,6 @@ for the whole log. It reads a piece again by itself if that has an error, or if 
 log of another server.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from functools import partial

@@ -4,8 +4,6 @@ A plain file is split into byte ranges that each worker reads by itself. Input t
 file or stdin, is gathered into lists of blocks, which are sent to the workers.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

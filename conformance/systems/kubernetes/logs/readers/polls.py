@@ -5,8 +5,6 @@ these, and decodes only the times of a repetition. Nothing is skipped: each line
 Lines in another layout than kube-apiserver's take the usual way.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from datetime import datetime

@@ -8,8 +8,6 @@ The action `audit` has an audit event, `watch` a line of a watch recording, and 
 starts with `kubeproof conform apiserver`, all times come from one clock, and the Run has every write to its objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

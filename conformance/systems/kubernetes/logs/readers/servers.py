@@ -7,8 +7,6 @@ This is the only state that audit.py needs from earlier lines. So a worker that 
 (parallel.py) only keeps a `Journal` of times and senders, which the parent replays after the earlier pieces.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections.abc import Iterable
 

@@ -4,8 +4,6 @@ The readers decode only the fields that they need, which is what makes them fast
 whole. Beyond the start of what a server has written, it takes only the lines with a new structure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from io import BytesIO

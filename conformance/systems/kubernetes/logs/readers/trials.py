@@ -10,8 +10,6 @@ The marks are:
   watches of etcd.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -5,8 +5,6 @@ not hide the violations in a whole cluster. So a line explains nothing that is i
 and nothing at all if it visibly is a read.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import defaultdict

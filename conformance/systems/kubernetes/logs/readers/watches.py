@@ -22,8 +22,6 @@ docs/kubernetes-logs.md has an example of a recording. Its lines have these fiel
 Objects in a line with `"reduced":true` have only the fields that `record` keeps, and only these are compared with other logs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime

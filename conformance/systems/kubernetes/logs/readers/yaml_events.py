@@ -4,8 +4,6 @@ No API server writes this form, but `yq -P` does, and people paste it into bug r
 stays on the line where it starts, so the file may have any size.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 

@@ -5,8 +5,6 @@ other is an accepted request to pods/binding, whose response has no resourceVers
 compared with the versions before and after it, which also finds a binding that was acknowledged and then lost.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts

@@ -5,8 +5,6 @@ and requires that each has delivered it. `Progress` covers a watch that never go
 watches of its server progressed (facts/silence.py).
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ADDED, DELETED, ETCD, PARTIAL

@@ -6,8 +6,6 @@ violation only if the logs have all writes of the objects that the rule has read
 they may lack some, the write is named, and the rule is `unknown`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping, Set
 from contextlib import contextmanager

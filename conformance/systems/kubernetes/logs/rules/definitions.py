@@ -5,8 +5,6 @@ whenever it reads a custom object, without a new resourceVersion. So after a cha
 different, and revisions.py asks here before it reports a violation.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -6,8 +6,6 @@ those whose response is not logged. It also checks that metadata.generation rise
 time.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 
 import msgspec

@@ -7,8 +7,6 @@ changes of holder (`lease_transitions_counted`). It also records each holder's t
 In a coordinated election the API server writes the holder, which is leader only from its own first renewal on.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import (

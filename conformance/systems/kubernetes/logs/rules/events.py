@@ -5,8 +5,6 @@ resumed. For each object the types must go ADDED, MODIFIED, DELETED. This runs w
 facts/streams.py. Whether a watch has missed a change that another log has is checked in completeness.py.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, LIST_END, PRINTED, Delivered, Stream

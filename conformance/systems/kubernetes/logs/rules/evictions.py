@@ -8,8 +8,6 @@ A taint just after one missed renewal may be due to a short `--node-monitor-grac
 just come back can be tainted from a stale cache, which is a violation only once it has renewed its Lease twice.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from enum import IntEnum, auto
 from functools import partial

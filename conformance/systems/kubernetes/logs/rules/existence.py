@@ -5,8 +5,6 @@ window, and an object that was found absent must never be seen again. For exampl
 after the request violates `acknowledged_write_is_kept`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from functools import partial
 

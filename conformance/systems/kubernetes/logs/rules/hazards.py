@@ -4,8 +4,6 @@ A rule passes what has happened to the wrong object, so a race elsewhere in the 
 HAZARDS, since it tests a server. `kubeproof check` reports them with their own advice, since they have damaged a cluster.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import pairwise

@@ -5,8 +5,6 @@ and no other line is involved, five of the rules could find nothing in it. judge
 history directly, and call only the rules that need heartbeats (`Rule.on_heartbeat`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, MODIFIED, Request, Sighting

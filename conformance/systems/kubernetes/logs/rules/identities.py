@@ -1,7 +1,5 @@
 """Checks in logs that no two objects have the same uid (objects/uids.py says what follows if they do)."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import STORE, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.history.history import History

@@ -5,8 +5,6 @@ invariant is evaluated only at the end. If it is false while the logs may lack o
 instead of `violated`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -7,8 +7,6 @@ resourceVersion is a violation only if others held the Lease throughout its requ
 This needs the bodies of the Lease's updates. renewals.py covers audit logs without them.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A `Ledger` sums what each object uses. But logs may lack an object's deletion, s
 is only a suspicion. Its proof counts just the objects that are known to have still existed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

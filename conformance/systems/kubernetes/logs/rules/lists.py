@@ -7,8 +7,6 @@ write that ended before it started.
 That each item has the right version and content is left to the other rules, since an item is a sighting like any other.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

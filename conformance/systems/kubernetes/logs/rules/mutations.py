@@ -5,8 +5,6 @@ the policies. One that no input shows is taken to rewrite values, in each equal 
 has left a field as a client had set it before, which is what a server does that loses writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator
 from itertools import chain, islice, pairwise
 

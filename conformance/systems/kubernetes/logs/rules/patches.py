@@ -5,8 +5,6 @@ undoes the writes in between, and no precondition shows that. So each patched ve
 Defaults, pruning and server-side apply also change fields that a patch does not name, so not every difference counts.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

@@ -4,8 +4,6 @@ The readers check the types of only a few fields (facts/objects.py). If another 
 valid, and only the property that needs this object is not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, TypedDict
 

@@ -10,8 +10,6 @@ node ports, the statuses of resized containers and `extendedResourceClaimStatus`
 that is created with a `nodeName` bypasses the scheduler, so it counts on its node only once it runs.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field

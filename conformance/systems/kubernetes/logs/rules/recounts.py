@@ -4,8 +4,6 @@ Admission adds each new object to status.used, and the controller replaces that 
 up to the amount that this count has missed of new objects.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Quota
 from kubeproof.conformance.systems.kubernetes.logs.history.history import Version

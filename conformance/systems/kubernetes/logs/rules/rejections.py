@@ -5,8 +5,6 @@ For `rejection_is_justified`, the object's versions during the request must expl
 and that has what a rejected request has sent. Both need a recorded watch.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from functools import partial
 

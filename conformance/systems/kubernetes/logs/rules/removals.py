@@ -9,8 +9,6 @@ A removal without a request is a violation in a test, which has all requests. In
 `removal_is_requested` is then `unknown` if they seem complete otherwise, and else not checked.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from typing import NamedTuple
 

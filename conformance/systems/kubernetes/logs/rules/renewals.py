@@ -5,8 +5,6 @@ write of one candidate between two updates by another one was made without the L
 process, and looks up each write of a candidate among these periods.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable

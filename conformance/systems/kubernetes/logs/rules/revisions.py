@@ -5,8 +5,6 @@ writes with one revision that are far apart in time show a restore of etcd witho
 on one machine's clock, no response may have a revision that only a later write gets (`revisions_follow_time`).
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, format_timestamp
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare

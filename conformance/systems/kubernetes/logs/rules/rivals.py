@@ -4,8 +4,6 @@ An audit log names the sender of each binding. A watch shows only that pods name
 while the Lease of the schedulers changed hands.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 import msgspec

@@ -5,8 +5,6 @@ facts/properties.py. A rule calls `self.checked(id)` whenever it makes a compari
 object, reason, *lines)` when one does. A property that was never `checked` is not reported as holding.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable
 from heapq import heappop, heappush
 from itertools import count

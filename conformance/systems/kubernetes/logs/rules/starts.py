@@ -5,8 +5,6 @@ A watch does so without a resourceVersion, with 0, or with `sendInitialEvents`. 
 in a `Start`.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import format_timestamp

@@ -6,8 +6,6 @@
 - UID and creationTimestamp stay, a deletionTimestamp is not removed, and the generation does not fall.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts

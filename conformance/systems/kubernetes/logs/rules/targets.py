@@ -4,8 +4,6 @@ Kubernetes does not guarantee that, since a scheduler may still cache a deleted 
 after the deletion is a hazard.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts

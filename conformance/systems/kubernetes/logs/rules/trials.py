@@ -3,8 +3,6 @@
 The other rules forbid wrong responses, so a server that rejects every hard request would keep them all.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any

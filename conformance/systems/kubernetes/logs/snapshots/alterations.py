@@ -4,8 +4,6 @@ A shipper may mask, hash, shorten or remove confidential values, and the snapsho
 version are otherwise equal, and so are the specs of one generation. Their differences show what the shipper does.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress

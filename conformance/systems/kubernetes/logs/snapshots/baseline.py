@@ -9,8 +9,6 @@ then that is only presumed, unless the list is known to have no selector. Neithe
 However late a list is, it shows that each of its objects has existed since its creation.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from enum import IntEnum

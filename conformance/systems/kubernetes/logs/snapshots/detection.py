@@ -1,7 +1,5 @@
 """The command that dumps objects, and how to recognize a dump. Every input of `check` passes here, so it imports no parser."""
 
-from __future__ import annotations
-
 import re
 
 PATHS = (

@@ -1,7 +1,5 @@
 """Explains the writes in audit logs with the help of snapshots."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from kubeproof.conformance.run.limits import Limits

@@ -1,7 +1,5 @@
 """What the audit logs say about each object, with which baseline.py tells how far a snapshot agrees with them."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace

@@ -13,8 +13,6 @@ A snapshot cannot show what was overwritten or deleted, so these writes stay und
   such as an old ReplicaSet. That lasts until 10 seconds after the deletion.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter

@@ -4,8 +4,6 @@ The reference may compare such a value without an error, and blame a controller 
 API server does would take longer than the check, so this only follows the types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 

@@ -1,7 +1,5 @@
 """Parses a snapshot into lists of objects, each with the revision at which it was current."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

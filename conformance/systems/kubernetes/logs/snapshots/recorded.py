@@ -1,7 +1,5 @@
 """Searches the facts for the lists of `kubeproof record` and the span of the audit logs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

@@ -1,7 +1,5 @@
 """Reads the snapshots, and gives the rules what they and the audit logs show of the start of these."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.run.limits import Limits

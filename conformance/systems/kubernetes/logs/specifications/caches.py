@@ -5,8 +5,6 @@ accounts for its own writes. Those of another process are not its own, since a f
 Only the objects that an oracle has read are taken back, so the work does not grow with the rest of the cluster.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The entry point of `kubeproof check LOG --spec NAME`: replays the logs once for all specifications that are asked for."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 

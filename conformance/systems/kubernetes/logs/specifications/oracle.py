@@ -1,7 +1,5 @@
 """The two ways in which logs are tied to a specification. registry.py lists the oracles of both."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The oracles of `kubeproof check LOG --spec NAME`. A specification may have several."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import adapt_oracle
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings import (
     accounts,

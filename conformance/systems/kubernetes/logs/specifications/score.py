@@ -1,7 +1,5 @@
 """Collects what logs show of one specification, and turns that into its result."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ Each oracle runs as such a rule. So all that the logs may lack, and all that Kub
 history/tallies.py examines a rejected write, and rules/controllers.py decides at the end whether the logs prove it.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ ownerReference, a number of replicas, a taint. A write is a *cause* if the log h
 A write that only a name or the time connects is a *lead*, and so is all that lies behind a lead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Which objects matter is only known once the causes are followed, and a pipe can 
 temporary file, and only their positions stay in memory.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from math import inf

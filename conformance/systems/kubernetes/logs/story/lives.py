@@ -1,7 +1,5 @@
 """Works out what each write did to an object. A `Life` is one object from its creation to its removal; a name may have many."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from math import inf
 from typing import Any

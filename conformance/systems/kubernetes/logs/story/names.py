@@ -1,7 +1,5 @@
 """Reads the name of an object as kubectl spells it, such as `deploy/web` or `deployments.v1.apps/web`, and finds it in a log."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """A write in an audit log: who sent it, for which object, and with what response."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, NamedTuple

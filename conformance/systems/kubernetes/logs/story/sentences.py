@@ -1,7 +1,5 @@
 """Words a step of an object's life, such as "alice scaled Deployment shop/web from 2 to 1". Confidential values are hidden."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from http.client import responses
 

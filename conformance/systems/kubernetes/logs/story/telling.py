@@ -1,7 +1,5 @@
 """The entry point of `kubeproof check --object`: reads the audit logs, and returns the story of each object with a name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from datetime import UTC, datetime
 from math import inf

@@ -5,8 +5,6 @@ for either. It stops doing so once the workload's status says that it is carried
 created or deleted. So yesterday's scaling is not blamed for a pod that is deleted today.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.story.lives import Life, LifeStep

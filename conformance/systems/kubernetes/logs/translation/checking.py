@@ -1,7 +1,5 @@
 """Translates each Lease in logs of Kubernetes for `kubeproof check --spec election`, and names what that leaves out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence, Sized
 from itertools import chain
 

@@ -4,8 +4,6 @@ The specification takes a `holderIdentity` for one candidate. If two processes u
 and both lead. A process that has restarted or reconnected also looks like another client, but it does not take turns with itself.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ The writes are grouped into sequences without a missing version. A sequence also
 does, such as a deletion. That is outside of the specification, and becomes a gap.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ A log has the writes, and bounds on their times. What it leaves open is filled i
 Times are in milliseconds. One-letter keys are the specification's names of parameters.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import NamedTuple

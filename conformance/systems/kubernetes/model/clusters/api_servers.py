@@ -5,8 +5,6 @@ checks in every interleaving. Where there are two servers, the watch cache of se
 separate step. `model.py` injects the API server's bugs, so the builders ignore their argument.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

@@ -5,8 +5,6 @@ of `impl/`, a few objects and one property, such as "never more pods than replic
 interleaving, with the bugs that a scenario injects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

@@ -5,8 +5,6 @@ the mistake violates. A user creates or deletes pods while the scheduler runs. T
 `impl/scheduler/framework/bugs.py`, so a cluster can be explored with and without its bug.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

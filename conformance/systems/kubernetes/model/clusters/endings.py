@@ -5,8 +5,6 @@ termination. Each builder returns a `Cluster` with one property, which the explo
 properties are shared with the neighbouring modules.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ kubelet is down. Each builder returns a `Cluster` with the kubelet of `impl/node
 name never run at the same time", which the explorer checks in every interleaving.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

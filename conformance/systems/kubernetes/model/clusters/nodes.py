@@ -5,8 +5,6 @@ balancers and routes. Each builder returns a `Cluster` with one property, which 
 Kubelets are stubs that only send heartbeats, and the grace period is shortened to a step or two of the clock.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ cache or crashes. A rollout makes many writes. To keep the state space small, th
 and use `normalization` and `lazy_delivery`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

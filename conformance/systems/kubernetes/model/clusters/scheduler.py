@@ -5,8 +5,6 @@ caught up. In the second, a binding is delayed, loses its response or races with
 overcommitted. The explorer checks each property in every interleaving.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

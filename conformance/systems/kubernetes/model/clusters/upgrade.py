@@ -5,8 +5,6 @@ can win the election while old API servers remain. Upgrading all API servers fir
 leader election are modelled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -8,8 +8,6 @@ One call of the function is a *pass*.
 and `requests` validates the input. Operators that run as real processes are tested by `conformance/operators/` instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any

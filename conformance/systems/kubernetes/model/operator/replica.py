@@ -6,8 +6,6 @@ exception at the first new request. This works only for a deterministic function
 replay is reported as invalid input.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Protocol

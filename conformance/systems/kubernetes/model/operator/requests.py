@@ -5,8 +5,6 @@ reject malformed requests up front. After the search, `require_effects` rejects 
 state, or in which no object ever changed. All of these are reported as invalid input.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from typing import Any

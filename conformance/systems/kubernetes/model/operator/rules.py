@@ -5,8 +5,6 @@ id and sentence. `Kinds` resolves the kind names in a rule as kubectl would, inc
 error, since an empty list would let the rule hold vacuously.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial

@@ -9,8 +9,6 @@ These extra steps are joint events, because those come last among the successors
 other steps by their index, which must not shift.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -8,8 +8,6 @@ Where Kubernetes allows several responses, the reference follows the recorded ch
 `resourceVersion` may be served from a stale watch cache.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

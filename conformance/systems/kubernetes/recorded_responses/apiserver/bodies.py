@@ -4,8 +4,6 @@ The trace of `kubeproof serve` must be replayable, and should be readable. So a 
 lossless: as a JSON value, else as a string, else (for protobuf) as `{"base64": ...}`.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from typing import Any
 

@@ -4,8 +4,6 @@ A server that lacks a field lacks it in every response. So a cause has no positi
 It is also the key under which users accept the difference, so its wording must not change.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any, NamedTuple
 

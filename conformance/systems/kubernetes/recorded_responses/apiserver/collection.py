@@ -1,7 +1,5 @@
 """Reads and changes the items of a response: the objects of a list, the rows of a table, or the events of a watch."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

@@ -8,8 +8,6 @@ Resource versions need only be in the same order on both sides. A recording has 
 `v5+` for the version of a list that includes v5 but not v6.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from bisect import bisect_left

@@ -9,8 +9,6 @@ storage version is dropped, since it depends on a feature gate, and on the rando
 server's address is masked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

@@ -5,8 +5,6 @@ requests (api.py). The last two share the format name `kubernetes-answers` with 
 header's field `of` tells them apart. A checker is imported only when a file needs it, which keeps startup fast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import chain

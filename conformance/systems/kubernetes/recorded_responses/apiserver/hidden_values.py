@@ -6,8 +6,6 @@ placeholder differently from the true value. A difference that could arise this 
 of the trace is left unchecked.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

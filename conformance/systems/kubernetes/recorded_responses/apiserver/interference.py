@@ -5,8 +5,6 @@ it creates, and the responses that depend on those. A pod that no scheduler and 
 and so is each field of a status that the request itself has just set.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Any

@@ -4,8 +4,6 @@ The checkers of `kubeproof check` pass in the types of their header and lines. T
 that a truncated file is rejected instead of passing with fewer checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal
 

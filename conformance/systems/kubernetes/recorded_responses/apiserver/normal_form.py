@@ -7,8 +7,6 @@ groups and kinds.
 UIDs and resource versions are kept, because comparison.py checks that they correspond one-to-one.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

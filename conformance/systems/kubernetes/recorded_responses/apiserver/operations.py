@@ -1,7 +1,5 @@
 """Tells which feature of an API server a request uses, and whether a response says that the server lacks it."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED, Feature, Support

@@ -4,8 +4,6 @@ A script cannot know the UIDs and resource versions that a server will choose. S
 that field of the response to request 2. The recorder and the checker each resolve it against the responses of their own server.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

@@ -8,8 +8,6 @@ The trace includes the requests of controllers, schedulers and kubelets, which m
 produces are also checked against the rules of Kubernetes (rules/).
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Iterator

@@ -19,8 +19,6 @@ other, except while one waits for a webhook.
 - `compact`: the server removes the states before this revision from its store.
 """
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from msgspec import UNSET, Meta, Struct, UnsetType

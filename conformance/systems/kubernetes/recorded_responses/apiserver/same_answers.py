@@ -5,8 +5,6 @@ field. If the checker knows which earlier requests make the response impossible,
 counterexample, in the same form as for a history that is not linearizable.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

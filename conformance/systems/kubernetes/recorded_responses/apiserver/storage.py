@@ -10,8 +10,6 @@ correct responses, and the recorded response must be among them:
 A recording can also list responses as `wrong`. None of those may be among the correct ones.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from typing import Any, Literal

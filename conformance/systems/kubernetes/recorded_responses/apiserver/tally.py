@@ -3,8 +3,6 @@
 Once a write has succeeded on only one side, the two have different objects. Responses about those count again when one agrees.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Any, NamedTuple

@@ -8,8 +8,6 @@ may have written what a response differs in, since no recording of a whole clust
 in a recording of one script, the verdict is `unknown`. A difference that has not recurred is within the claim, and always a gap.
 """
 
-from __future__ import annotations
-
 import json
 from typing import NamedTuple
 

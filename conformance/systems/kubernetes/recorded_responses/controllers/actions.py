@@ -3,8 +3,6 @@
 The objects and patches in an action are left to the API server, whose rejections are a part of the recording.
 """
 
-from __future__ import annotations
-
 from ipaddress import ip_network
 from typing import Any
 

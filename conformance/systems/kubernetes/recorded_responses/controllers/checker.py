@@ -8,8 +8,6 @@ Real controllers race with each other. A recording therefore lists under `varies
 cluster, and that is not compared.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from functools import partial

@@ -5,8 +5,6 @@ and applies the steps that change its instances, routes or refused calls. After 
 calls that the controllers made, and the resulting routes or load balancers, with the recorded ones.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

@@ -11,8 +11,6 @@ Two clusters never agree on template hashes, generated names, UIDs or pod IPs. R
 names an object.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

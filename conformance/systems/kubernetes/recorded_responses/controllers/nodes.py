@@ -9,8 +9,6 @@ pod in any combination. The stub also admits every pod, ignores probes, init con
 deleted pod as failed without a grace period. That would bypass everything in impl/node except the heartbeats.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import count
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@ labels, annotations and images. `_FORMS`, at the end, has the function for each 
 Stored recordings are in this form, so it cannot change without them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from typing import Any

@@ -5,8 +5,6 @@ a kubelet. Each further line states one observation: a write by a controller, an
 (`at_rest`), or the state of the cloud. `StepReader` groups the lines by step for checker.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, NamedTuple
 

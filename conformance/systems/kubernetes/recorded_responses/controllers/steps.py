@@ -5,8 +5,6 @@ An action such as `{"do": "delete", "kind": "Pod", "name": "web-~1"}` calls the 
 change the environment: the status of a pod, a node or its kubelet, the cloud, or the time.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

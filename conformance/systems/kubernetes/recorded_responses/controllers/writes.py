@@ -5,8 +5,6 @@ compares these changes as well. Objects with generated names are interchangeable
 `web-~`. Order matters only for the StatefulSet controller.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -5,8 +5,6 @@ nodes, and also on the reasons: each filter's verdict, each score and the victim
 their consequences, so the first difference points to the responsible plugin.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.reading.format import CannotBeJudged
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.result import InvalidInput

@@ -5,8 +5,6 @@ the recording (a binding, a nomination, deletions of pods), and provides the sna
 decision.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from itertools import chain

@@ -4,8 +4,6 @@ checker.py can then compare it field by field with the real kube-scheduler's. A 
 normally computes, such as the verdict of every filter on every node, so that is computed here in addition.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from kubeproof.conformance.systems.kubernetes.recorded_responses.scheduler.recording import (

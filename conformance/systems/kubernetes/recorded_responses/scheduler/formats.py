@@ -4,8 +4,6 @@ These are `kubernetes-answers` files whose header has `"of": "scheduler"`. recor
 compares them with the reference scheduler. Both are imported only when such a file is opened, which keeps startup fast.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.run.limits import Limits

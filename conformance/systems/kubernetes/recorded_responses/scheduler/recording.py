@@ -5,8 +5,6 @@ with its filter results, scores and preemption victims. `flatten_decision` flatt
 node and plugin, so that checker.py can say exactly where two decisions differ.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, Literal, NamedTuple
 

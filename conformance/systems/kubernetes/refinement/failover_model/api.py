@@ -5,8 +5,6 @@ in one that a former leader has sent, or that arrives after its timeout. The mod
 one and an outdated one, and so has each mapped step before its own writes. The model has no watch caches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.kubernetes.failover_model.states.items import OUTDATED, Item

@@ -7,8 +7,6 @@ The specification lets a cache be any part of what is written, and lets any requ
 its requests from the state before it, and needs no actions for watch events or for requests that are dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple

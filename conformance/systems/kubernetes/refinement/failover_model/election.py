@@ -7,8 +7,6 @@ The model has no clocks: a takeover is one move. The mapping spells it out with 
 and the successor presents its token immediately. The elector's own steps are checked in the system `election`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
 from itertools import product

@@ -5,8 +5,6 @@ otherwise the current one. The other processes only observe, which they always m
 move a process must have cached all its writes that have got a response.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count

@@ -5,8 +5,6 @@ stores no expectations, so a sync begins without any, and must have met its own 
 late counts as in flight: the model delays only the requests of a sync that it also takes as a whole, where they are checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from http import HTTPStatus
 from itertools import count

@@ -3,8 +3,6 @@
 A state does not count its leaders. So in each step they are numbered anew, in the order of their fencing tokens.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.failover_model.states.state import FORMER, NETWORK
 from kubeproof.conformance.systems.kubernetes.failover_model.system import Cluster
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults

@@ -6,8 +6,6 @@ process of this model has only its graph, and a graph of the specification may g
 The model has no work queue, and a pod counts as removed once it is terminating.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.controllers import COLLECTORS

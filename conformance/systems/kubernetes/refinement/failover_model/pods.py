@@ -5,8 +5,6 @@ Most mappings follow writes (see ../abstraction.py). This one cannot, because co
 omits some writes of pods. It derives the actions from the difference between the states before and after a step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kubeproof.conformance.systems.kubernetes.failover_model.reductions.shortcuts import SOME_NODE

@@ -8,8 +8,6 @@ This model has no work queue for ReplicaSets: a sync may start in any state, so 
 expectations either, so after each move a process must expect nothing but its requests in flight.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import count
 from typing import NamedTuple

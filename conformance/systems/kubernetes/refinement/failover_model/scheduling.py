@@ -5,8 +5,6 @@ cache is up to date, and also counts the pod whose binding it awaits. A former l
 decided on while it led. A node is one unit, which a pod fills.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache, lru_cache
 from itertools import product

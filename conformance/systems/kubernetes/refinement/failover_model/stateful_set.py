@@ -6,8 +6,6 @@ That gets its cache just before it decides, since the specification can deliver 
 This model has kubelets, so the liveness goals are checked without assuming that pods start and terminate.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from http import HTTPStatus
 from itertools import count

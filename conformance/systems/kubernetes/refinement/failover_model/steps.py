@@ -9,8 +9,6 @@ Most transitions differ only in what a mapping does not read, such as the remain
 state that is in its `Sight`, and equal steps are translated once.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from contextlib import suppress

@@ -5,8 +5,6 @@ state. That state has no generations, so a process of the specification gets its
 processes: LEADER is whoever holds the Lease, and FORMER the paused one that a step is about.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple

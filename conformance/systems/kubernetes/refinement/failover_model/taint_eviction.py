@@ -5,8 +5,6 @@ this model both controllers decide on current caches, and a sync lasts until its
 timers, and first delivers the objects that it decides on. Scripts check the times and the rates (../scripted/taint_eviction.py).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from fractions import Fraction

@@ -5,8 +5,6 @@ requests are as fine as a thousandth of a processor or a byte, so the units are 
 take the first units and the new pod the last ones. These overlap if, and only if, they have the first unit of the new pod.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import node_of

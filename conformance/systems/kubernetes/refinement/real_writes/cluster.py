@@ -6,8 +6,6 @@ of the cluster, or returns None if the specification does not cover the write. T
 mappings and controllers. workloads.py does the same for workloads.
 """
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

@@ -4,8 +4,6 @@ The specifications have an element for each replica or task, and a step takes ti
 counts. So a write is right for a thousand replicas if it is right for a few, as long as all counts keep their order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import accumulate, pairwise
 

@@ -4,8 +4,6 @@ The relevant objects are mapped to a state of the specification. The write must 
 the specification mentions (a stutter).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ matters for one write. Refinement mappings consume writes and not states, so its
 creates them. An `Oracle` pairs a mapping with the function that selects its excerpts; workloads.py and cluster.py list them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 

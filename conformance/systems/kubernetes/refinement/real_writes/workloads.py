@@ -6,8 +6,6 @@ a single workload, while a cluster may have many. So each `_select_` function cu
 with refinement mappings and controllers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 

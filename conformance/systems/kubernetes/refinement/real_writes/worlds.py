@@ -8,8 +8,6 @@ result says how many worlds the checked steps are from.
 A world ends after its last change, wherever the components then are. So no theorem about progress applies to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.explore.system import Event, Model, Transition

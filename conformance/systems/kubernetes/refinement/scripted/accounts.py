@@ -5,8 +5,6 @@ The deletion of a Secret with the token of a removed account is a `sweep`. Any o
 the default account, and that of each token.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 from types import MappingProxyType

@@ -6,8 +6,6 @@ pods. In a script, `FollowedLeaders` also checks how each leader has come by the
 `check` and `conform` try each state that its cache may have had, and its LIST may be from any earlier time.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ after its deletion. In a script, each API write and each call to the cloud is a 
 against the Service that the controller has cached, or has just got as a response.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, finalizers, is_deleted, name, namespace

@@ -6,8 +6,6 @@ the mapping (see ../abstraction.py) lets a binding name the present version if t
 The bindings of a real scheduler have a mapping of their own, in refinement/real_writes/capacity.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, node_of, uid

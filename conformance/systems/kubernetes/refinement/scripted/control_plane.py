@@ -9,8 +9,6 @@ has them, like expectations. A scale-down takes effect when all informers have c
 applied after its crash, so a crash is mapped as a takeover by a successor. ../failover_model/control_plane.py covers two leaders.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 from typing import NamedTuple

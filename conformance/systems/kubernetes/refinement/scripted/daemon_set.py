@@ -5,8 +5,6 @@ step. A change of that cache is a delivery, of the stored state or of a past one
 rejection.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

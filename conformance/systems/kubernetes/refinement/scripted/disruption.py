@@ -9,8 +9,6 @@ A new allowance is checked against the pods that the controller has cached. Of a
 `conform` tries each state that its cache may have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, is_healthy, name, namespace, uid

@@ -5,8 +5,6 @@ the slice has afterwards, and withdraws the others (see ../abstraction.py). The 
 that misses the goal of `slices_converge`. A script has one leader at a time, so a restart only advances the caches.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -6,8 +6,6 @@ not have lost a pod that is bound. A pod that is created with a nodeName must pa
 the binding of a real scheduler, whose cache is unknown.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import product
 

@@ -4,8 +4,6 @@ Writes give what Services want and which nodes are eligible, and calls to the cl
 any state since all informers last caught up. The queues stay unknown: a lost wake-up is a run that misses a theorem's goal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import count
 from typing import NamedTuple

@@ -7,8 +7,6 @@ An eviction is checked against the newest Lease that the controller has cached, 
 silence counts from when that Lease was stored, which is the earliest time at which it can have been observed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Numbers the states of a collection, for the specifications in which a cache is one of the store's past states."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid

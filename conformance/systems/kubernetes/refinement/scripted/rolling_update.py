@@ -11,8 +11,6 @@ Writes do not show which size a ReplicaSet acts on. `RollingUpdate` infers it, a
 cache.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 

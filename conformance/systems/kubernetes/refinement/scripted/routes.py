@@ -4,8 +4,6 @@ Each call and each patch of the controller counts as a pass of its own, with the
 controller has cached (see ../abstraction.py). All other changes of routes are an administrator's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from ipaddress import ip_network
 

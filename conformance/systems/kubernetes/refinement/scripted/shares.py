@@ -5,8 +5,6 @@ conditional_binding.py and control_plane.py must turn "requests 2 CPUs" into a s
 overcommitted node the shares overlap, which the specification rejects.
 """
 
-from __future__ import annotations
-
 from math import ceil
 from typing import NamedTuple
 

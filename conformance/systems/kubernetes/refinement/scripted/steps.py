@@ -5,8 +5,6 @@ An explored state of a script is just a choice of faults, and a position in the 
 the mapped steps, and looks up each explored transition by its position.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 from itertools import zip_longest

@@ -8,8 +8,6 @@ When the Deployment is no longer in the real queue, the mapping yields the actio
 left, which detects a lost wake-up.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -5,8 +5,6 @@ the taint, which is the earliest time at which it can have been observed. A scri
 the controller has had the time to taint it, and a run that ends during a toleration misses no goal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
 

@@ -5,8 +5,6 @@ action `reserve`, and marking the claim as bound becomes `complete` (see ../abst
 the present volume only if its request names the present resourceVersion.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, name, uid

@@ -4,8 +4,6 @@ Each function in SCRIPTS builds one test case (../script.py) for the rules of ru
 one, which the explorer also sends at each point between the first request's read and its compare-and-swap.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.rules import api

@@ -4,8 +4,6 @@ There is no metrics server: a script reports the load by writing an annotation s
 autoscaler. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/autoscalers.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from random import Random

@@ -5,8 +5,6 @@ random changes to pods and nodes. The others aim at particular cases, such as de
 function in SCRIPTS builds one test case (../script.py) for the rules of rules/placement.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random

@@ -3,8 +3,6 @@
 restrictions.py has the requests that it must reject. Each function in SCRIPTS builds one test case (../script.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -5,8 +5,6 @@ calls. Some scripts also make the cloud slow, or have it refuse calls. Each func
 (../script.py), mostly for the rules of rules/cloud.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

@@ -5,8 +5,6 @@ store accesses, and most scripts here try every pair of request and rival on an 
 cache lag instead. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/api.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations, pairwise, product
 from typing import Any

@@ -5,8 +5,6 @@ maxUnavailable. The ReplicaSet controller and a kubelet run too. The name of an 
 kubelet how its pods behave.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ different way for each object name in FAULTS. A last script checks for many kind
 separately. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/extensions.py and rules/api.py.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import b64encode
 from typing import Any

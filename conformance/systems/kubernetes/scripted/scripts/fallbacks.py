@@ -5,8 +5,6 @@ possible. The scripts of wakeups.py already do this for most periodic passes. Ea
 (../script.py).
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB

@@ -4,8 +4,6 @@ Each `forbidden` request breaks one condition, so that a missing check lets it t
 `forbidden_requests_fail`. Each function in SCRIPTS builds one test case (../script.py). restrictions.py has more of this kind.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from typing import Any
 

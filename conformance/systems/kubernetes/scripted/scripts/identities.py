@@ -5,8 +5,6 @@ script plays its part with `report` and `remove`, and so controls when each pod 
 rule that Kubernetes itself does not keep in that script.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

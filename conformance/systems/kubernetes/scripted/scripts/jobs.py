@@ -5,8 +5,6 @@ Each function in SCRIPTS builds one test case (../script.py) for the rules of ru
 marks a rule that Kubernetes itself does not keep in that script.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from random import Random
 from typing import Any

@@ -5,8 +5,6 @@ its behaviour (impl/node/images.py). Each function in SCRIPTS builds one test ca
 rules/containers.py and rules/reports.py.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from math import inf
 from typing import Any

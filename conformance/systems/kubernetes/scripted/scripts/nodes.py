@@ -5,8 +5,6 @@ one test case (../script.py) for the rules of rules/nodes.py. `as_released` mark
 that script, for example because it evicts on a stale cache.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, is_deleted

@@ -4,8 +4,6 @@ These inputs are dependents of another kind of controller, counts of zero, edits
 quota. Each function in SCRIPTS builds one test case (../script.py).
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.rules import identities, jobs
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB

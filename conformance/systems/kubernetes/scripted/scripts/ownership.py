@@ -5,8 +5,6 @@ lag and requests fail. Secrets and ConfigMaps serve as plain owners and dependen
 case (../script.py) for the rules of rules/ownership.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 

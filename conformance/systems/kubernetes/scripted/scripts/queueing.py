@@ -5,8 +5,6 @@ misses that event, the pod stays pending, which the rules `pods_that_fit_are_bou
 scheduler has the hints of the release. Each function in SCRIPTS builds one test case (../script.py).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object

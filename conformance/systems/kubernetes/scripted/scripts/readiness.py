@@ -4,8 +4,6 @@ They run the disruption controller or the controllers of Endpoints and EndpointS
 readiness of pods itself. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/readiness.py.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object

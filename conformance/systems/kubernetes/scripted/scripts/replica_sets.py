@@ -5,8 +5,6 @@ errors and stale caches, under which a controller must still create and delete e
 is a good first script to read.
 """
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.rules import placement, replicas
 from kubeproof.conformance.systems.kubernetes.rules.autoscalers import WEB
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (

@@ -5,8 +5,6 @@ no recording reaches, with requests that Kubernetes' documentation forbids. Each
 (../script.py) for the rule `forbidden_requests_fail`. guards.py has more of this kind.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -5,8 +5,6 @@ shows as a wrong binding whichever node wins the scoring. Each function in SCRIP
 rules of rules/placement.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

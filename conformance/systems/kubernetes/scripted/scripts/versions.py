@@ -3,8 +3,6 @@
 Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/versions.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from urllib.parse import urlencode
 

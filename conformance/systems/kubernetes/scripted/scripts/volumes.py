@@ -5,8 +5,6 @@ cache is stale. No claim may get another's data, and no data in use may be delet
 case (../script.py) for the rules of rules/volumes.py.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -7,8 +7,6 @@ rules. A controller's own writes wake it too, and would hide a lost event. There
 Each function in SCRIPTS builds one test case (../script.py).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.objects import fields

@@ -6,8 +6,6 @@ listed several times is drawn more often. Each function in SCRIPTS builds one te
 rules/identities.py.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from random import Random
 from typing import Any

@@ -1,7 +1,5 @@
 """Worlds of the API server: random requests, some of which others interrupt between their accesses to the store."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

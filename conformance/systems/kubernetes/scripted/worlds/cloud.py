@@ -1,7 +1,5 @@
 """Worlds of the cloud controllers: Services, nodes and instances come, change and go, while the cloud refuses some calls."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

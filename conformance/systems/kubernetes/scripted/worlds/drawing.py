@@ -1,7 +1,5 @@
 """The generator of worlds: draws fields, label selectors, and sequences of changes and faults from a seed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ states is the same in each release. One that violates a rule has a transition fo
 lists. Refinement mappings get the steps of all worlds from `Worlds.list_steps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import Any, NamedTuple

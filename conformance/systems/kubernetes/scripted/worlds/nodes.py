@@ -1,7 +1,5 @@
 """Worlds of nodes: taints that evict pods, kubelets that become unreachable, and pods that kubelets start and stop."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import ZONE, Object

@@ -1,7 +1,5 @@
 """Worlds of the garbage collector and the token controller: a few owners and dependents, which are deleted in each way."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

@@ -1,7 +1,5 @@
 """Worlds of PodDisruptionBudgets and EndpointSlices: a few pods in every state, and one budget or Service that selects some."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object

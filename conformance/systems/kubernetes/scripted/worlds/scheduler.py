@@ -3,8 +3,6 @@
 Each world has a theme, since a pod with every kind of constraint would fit nowhere (swarm testing; Groce et al., 2012).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object

@@ -4,8 +4,6 @@
 pods may use them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 No kubelet runs. The moves of ../walks.py report about pods, and so decide when each becomes ready, fails or vanishes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from random import Random
 from typing import Any

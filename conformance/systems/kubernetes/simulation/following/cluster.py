@@ -1,7 +1,5 @@
 """Tells the mappings of the steps of a cluster, and finds the request behind each entry and each write of etcd."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.results.decision import Account

@@ -8,8 +8,6 @@ The specification is that of the release: the guards of a release of the Lease t
 electors have the options that provide them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import floor

@@ -16,8 +16,6 @@ are only delivered, and a snapshot stands for the entries that it skips. After b
 The specification has no other keys than those of objects, so writes are numbered, and all other entries count as `no_op`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from operator import attrgetter

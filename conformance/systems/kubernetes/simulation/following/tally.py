@@ -1,7 +1,5 @@
 """Collects how far a run follows one specification."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.refinement.judge import NotAllowed

@@ -1,7 +1,5 @@
 """Describes what an API server asks of etcd in the terms of models/end_to_end."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at

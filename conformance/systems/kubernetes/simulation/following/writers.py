@@ -8,8 +8,6 @@ Where the release does not wait for its own writes, that explains a write only i
 The oracles of versions are left out. Apart from those of NOT_FOLLOWED, they check the API server, as store.py does.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping
 from dataclasses import dataclass, field

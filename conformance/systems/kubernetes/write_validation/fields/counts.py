@@ -4,8 +4,6 @@ Unseen objects can only raise a count. If there may be some, the totals of earli
 that no request mentions was in these, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cache

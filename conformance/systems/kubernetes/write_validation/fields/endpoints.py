@@ -1,7 +1,5 @@
 """The fields of Endpoints and EndpointSlices. Each endpoint follows from the pod that it names, its node and its Service."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress

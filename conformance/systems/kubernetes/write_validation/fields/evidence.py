@@ -4,8 +4,6 @@ A log that starts late has an object only from its first write on, and some writ
 which fields of such versions are known nevertheless.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Runs the reference in a cluster that has only the objects which determine some fields, and compares these fields."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 

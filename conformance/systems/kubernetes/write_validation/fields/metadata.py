@@ -4,8 +4,6 @@ Such a write replaces the very field that its sync has read. If it is the first 
 later snapshot has the earlier value, and the search cannot decide. But the request itself says what it takes away.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from itertools import product
 

@@ -1,7 +1,5 @@
 """The checks of fields for each kind of write. explainer.py runs them on a write that its search has not decided."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial

@@ -1,7 +1,5 @@
 """The node of a binding, and the object of a deletion. Unseen objects may rule out more choices, but allow none of these."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

@@ -3,8 +3,6 @@
 Other objects decide only whether there is a new object, and its ordinal, node, hash or size. These are taken from the write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items

@@ -7,8 +7,6 @@ A sync is assumed to wait for its provider for at most 15 minutes. The version n
 any known release are accepted. No write is reported as missing, because the provider may have failed.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at

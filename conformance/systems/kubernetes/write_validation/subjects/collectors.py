@@ -3,8 +3,6 @@
 Timers that live only in a controller's memory are taken to have run out. The rules check that they have.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call

@@ -1,7 +1,5 @@
 """Gives the reference the feature gates that a log shows by their fields, in place of the defaults of its release."""
 
-from __future__ import annotations
-
 from typing import NamedTuple, cast
 from weakref import WeakKeyDictionary
 

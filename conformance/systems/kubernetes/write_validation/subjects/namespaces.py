@@ -1,7 +1,5 @@
 """Explains the writes of the controllers that furnish, limit and empty namespaces, and of the one that aggregates roles."""
 
-from __future__ import annotations
-
 import json
 from base64 import b64decode
 from collections.abc import Hashable, Iterable

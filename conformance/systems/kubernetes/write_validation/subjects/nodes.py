@@ -4,8 +4,6 @@ The release passes over all nodes periodically, but decides on each by itself. S
 node, from each state that its memory may be in. Heartbeats are not among the calls: the rules check that a node was silent.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from ipaddress import ip_network
 from math import inf

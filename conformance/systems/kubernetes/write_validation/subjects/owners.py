@@ -1,7 +1,5 @@
 """Finds the owners of a written object, since most controllers write an object in a sync of its owner."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call

@@ -4,8 +4,6 @@ Metrics are in no log, nor is what they asked for earlier. So an autoscaler's wr
 checks its target, its bounds, its rates and its conditions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import pairwise, product

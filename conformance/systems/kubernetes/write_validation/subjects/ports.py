@@ -4,8 +4,6 @@ The cache keeps a set of used ports for each node. When one of two pods with the
 next write of the other (the bug `shared_ports_freed`). The reference computes the set from the pods, so a pod loses the port.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Set
 from copy import copy
 from itertools import pairwise

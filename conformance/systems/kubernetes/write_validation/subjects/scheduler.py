@@ -11,8 +11,6 @@ and a write to fields that belong to the kubelet. A differing write is undecided
 devices, or if the scheduler binds more than 25 pods a second.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator
 from functools import cache
 from itertools import takewhile, zip_longest

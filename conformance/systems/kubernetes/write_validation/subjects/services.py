@@ -1,7 +1,5 @@
 """The controllers that publish the pods of a Service, as subjects. Which slice gets a new endpoint is read from the writes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import takewhile

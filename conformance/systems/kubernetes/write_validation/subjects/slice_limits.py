@@ -4,8 +4,6 @@ A limit is at least the size to which its controller has filled any slice. That 
 what has fitted still fits, and what has not still does not. So a controller is wrong if it treats a smaller slice as full.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from weakref import WeakKeyDictionary

@@ -5,8 +5,6 @@ is *assumed* on its node from the decision on, and its binding may be logged aft
 snapshots. Each reads as little as the decision needs, since whatever is read costs time and must be complete in the log.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from copy import copy

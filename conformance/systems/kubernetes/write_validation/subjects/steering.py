@@ -4,8 +4,6 @@ A real controller also hears from a cloud, from discovery or from its own signin
 A subject infers such inputs from the logged write, and supplies them here, so that the reference itself runs unchanged.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 

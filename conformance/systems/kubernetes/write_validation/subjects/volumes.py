@@ -1,7 +1,5 @@
 """Explains the writes of the controllers of storage: the binder, both protections, ephemeral volumes and attachments."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from functools import partial
 

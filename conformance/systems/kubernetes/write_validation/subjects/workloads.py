@@ -5,8 +5,6 @@ hash is read from the logged name. A sync that creates or deletes pods must have
 exposes a pod that was created twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import Enum, auto
 from functools import partial

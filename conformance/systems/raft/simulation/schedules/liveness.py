@@ -5,8 +5,6 @@ checks that the cluster recovers. Members that are crashed at the end stay down,
 ../registry.py says which bug each script is for.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.cluster.script import Script

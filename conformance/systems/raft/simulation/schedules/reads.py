@@ -4,8 +4,6 @@ Each function drives a simulated cluster, message by message, to the point where
 the trace checker must find the violation. ../registry.py says which bug each one is for.
 """
 
-from __future__ import annotations
-
 from kubeproof.impl.cluster.script import Script
 from kubeproof.impl.raft.types import MessageType
 

@@ -4,8 +4,6 @@ Each function drives a simulated cluster, message by message and write by write,
 asserts nothing, since the trace checker must find the violation. ../registry.py says which bug each one is for.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from kubeproof.impl.cluster.script import Script

@@ -1,7 +1,5 @@
 """A command that replaces built-in controllers or the scheduler: its rules, its clock, and the faults that need a leader."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The rules of Kubernetes check each test. They blame neither the operator for what it does to built-in workloads, nor these."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 

@@ -1,7 +1,5 @@
 """Steps write subresources, and the harness notes those that change nothing."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Each fault reveals a planted bug, and a correct operator survives it."""
 
-from __future__ import annotations
-
 import socket
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Each fault at a request reveals a planted bug, a correct operator survives it, and a sample keeps what differs."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 import pytest

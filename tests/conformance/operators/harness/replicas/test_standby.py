@@ -1,7 +1,5 @@
 """An elected operator runs with a standby. Each planted bug of its handover is found with its cause, and a correct one passes."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

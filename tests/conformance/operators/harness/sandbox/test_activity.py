@@ -1,7 +1,5 @@
 """The probe of threads sees those that start and end between its looks."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """An operator finds what it would in a pod, and reaches only what the user has named."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

@@ -1,7 +1,5 @@
 """Operators that misbehave get one line, and leave no process behind."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

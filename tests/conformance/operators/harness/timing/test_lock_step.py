@@ -1,7 +1,5 @@
 """Tests without faults: the same writes in each run, the steps, rest, RBAC and webhooks."""
 
-from __future__ import annotations
-
 import pickle
 import time
 from typing import Any

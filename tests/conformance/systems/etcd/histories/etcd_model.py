@@ -1,7 +1,5 @@
 """The store as a model for the oracle, which knows nothing of revisions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 

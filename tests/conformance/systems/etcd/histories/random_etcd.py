@@ -1,7 +1,5 @@
 """Random histories of a small etcd: it answers clients that overlap, and then something is changed."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from random import Random
 

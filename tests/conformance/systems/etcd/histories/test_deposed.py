@@ -1,7 +1,5 @@
 """An early expiry is a hazard only if the Run shows how a paused leader has revoked the lease."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The explanation of a violation names the keys of each request so that a terminal shows them."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.systems.etcd.histories.describe import describe_operation

@@ -1,7 +1,5 @@
 """What etcdctl prints and the gateway answers, compared with itself."""
 
-from __future__ import annotations
-
 import base64
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Explanations of wrong answers are minimal: random histories of one client with a wrong read, against a search of all states."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from random import Random
 

@@ -1,7 +1,5 @@
 """A wrong revision in a header is a violation of its own, which a user can accept, and which hides nothing else."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import chain
 from pathlib import Path

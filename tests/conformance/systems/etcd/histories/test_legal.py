@@ -1,7 +1,5 @@
 """No promise is reported as broken where all are kept, whatever requests without an answer have done."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from random import Random
 

@@ -1,7 +1,5 @@
 """Whether the operations of etcd's clients are linearizable: random histories against the oracle."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

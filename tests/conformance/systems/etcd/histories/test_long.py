@@ -1,7 +1,5 @@
 """Long reports: what compiled code and excerpts show is what `judge` finds in the whole report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from random import Random

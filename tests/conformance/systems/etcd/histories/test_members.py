@@ -1,7 +1,5 @@
 """What a Run of etcd says about its members: that they keep running, and which member and fault a finding follows."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Reports of etcd's robustness tests: a small one that holds, and for each promise a change that breaks it."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Callable

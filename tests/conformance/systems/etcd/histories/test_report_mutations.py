@@ -1,7 +1,5 @@
 """Every edit of a report is detected, or is legal for a reason in the table. Compiled code and `judge` agree on each."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import groupby
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs of etcd: answers with all fields, leases that end by themselves, and watches that fall silent."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Every edit of a Run of etcd is detected, or is legal for a reason in the table. The reference store makes the Run."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Conflicts in stretches of a history are certain: random histories against the oracle."""
 
-from __future__ import annotations
-
 from io import BytesIO
 from random import Random
 

@@ -4,8 +4,6 @@
 with the first seed up to LAST. A bug that needs another one is written with it: BUG+OTHER.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 

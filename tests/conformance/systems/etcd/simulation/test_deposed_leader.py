@@ -1,7 +1,5 @@
 """A leader that stood still renews a lease before it hears that it is deposed."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.impl.control_plane.api_server import Unobserved

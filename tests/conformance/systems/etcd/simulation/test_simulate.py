@@ -1,7 +1,5 @@
 """Simulated clusters of etcd keep their promises, whatever faults happen; with documented bugs they do not."""
 
-from __future__ import annotations
-
 import io
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`kubeproof check` on recordings of cases. The main job checks the shipped ones, which real programs have made."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 from unittest.mock import Mock

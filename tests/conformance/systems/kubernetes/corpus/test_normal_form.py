@@ -1,7 +1,5 @@
 """The normal form hides what differs between runs, and nothing else."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import CREDENTIAL, NO_UID, Placeholders

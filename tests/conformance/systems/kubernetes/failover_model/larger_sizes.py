@@ -5,8 +5,6 @@
 Beyond verdicts, hazards and extents, it compares the numbers of pods that they reach, which stand for other invariants.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

@@ -1,7 +1,5 @@
 """Failover with informers: the search agrees with a plain one over whole states, and sees what a pause permits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

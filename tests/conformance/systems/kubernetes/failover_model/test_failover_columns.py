@@ -1,7 +1,5 @@
 """The search on integers finds the same states, edges and results as the one that takes the moves of each state in Python."""
 
-from __future__ import annotations
-
 import signal
 from collections import Counter
 from math import inf

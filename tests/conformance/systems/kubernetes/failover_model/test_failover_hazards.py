@@ -1,7 +1,5 @@
 """The hazards of single workloads: each has a scenario that reaches it, and a control that does not."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Under faults, the failover model fails to refine a specification exactly at the guards of the hypotheses that it lacks."""
 
-from __future__ import annotations
-
 import pytest
 from msgspec.structs import replace
 

@@ -1,7 +1,5 @@
 """The reductions above the smallest size: against the whole model, with planted mistakes, and where they must not apply."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.limits import Limits

@@ -1,7 +1,5 @@
 """Mixed kinds of fault: a mix has the behaviour of each of its kinds, and that of their sequences."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 import pytest

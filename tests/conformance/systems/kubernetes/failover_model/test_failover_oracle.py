@@ -4,8 +4,6 @@ It shares the controllers with `explore failover`, but not its stale caches, its
 leader is a second controller manager that is active all the time.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

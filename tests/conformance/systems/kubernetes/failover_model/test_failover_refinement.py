@@ -1,7 +1,5 @@
 """The steps of failover are steps of the specifications, and those of a wrong component are not."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

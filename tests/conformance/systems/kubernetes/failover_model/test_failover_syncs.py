@@ -1,7 +1,5 @@
 """The failover model runs few syncs, and has the same graph as if each sync got whole objects in their order."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

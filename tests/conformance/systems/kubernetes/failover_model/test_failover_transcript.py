@@ -1,7 +1,5 @@
 """The Runs of `explore failover` describe each step as data."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

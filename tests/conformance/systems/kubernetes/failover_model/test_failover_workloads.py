@@ -1,7 +1,5 @@
 """Failover of workloads: each guarantee has a bug that violates it, and each hazard a Run that replays."""
 
-from __future__ import annotations
-
 import io
 import json
 import pickle

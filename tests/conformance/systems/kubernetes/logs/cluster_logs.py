@@ -1,7 +1,5 @@
 """A small control plane that writes the logs of a short history, in which everything is right."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import UTC, datetime, timedelta

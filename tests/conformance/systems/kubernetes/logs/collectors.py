@@ -1,7 +1,5 @@
 """The forms in which tools print the lines of several pods. Each takes rows of a time, a pod and a line, and returns a file."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -1,7 +1,5 @@
 """Runs the log checker on texts in memory, and decides its account."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 
 from kubeproof.conformance.run.results.decision import decide

@@ -1,7 +1,5 @@
 """Edits of a recording: each kind of line is dropped, duplicated and swapped, and each of its fields altered and removed."""
 
-from __future__ import annotations
-
 import copy
 import json
 import re

@@ -1,7 +1,5 @@
 """Renames and splits the logs of a recording, as the tools that collect logs do. Neither changes what has happened."""
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

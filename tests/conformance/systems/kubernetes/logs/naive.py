@@ -1,7 +1,5 @@
 """Judges the logs of `cluster_logs` again, slowly: each property is a search through all lines, as its sentence reads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from itertools import combinations, pairwise

@@ -4,8 +4,6 @@ They write the Run of a test. The store itself tells which removals have hit som
 `hazards` is an oracle that shares nothing with the checker.
 """
 
-from __future__ import annotations
-
 import json
 from itertools import count
 from random import Random

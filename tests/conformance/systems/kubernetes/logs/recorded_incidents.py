@@ -4,8 +4,6 @@ It reads no message of any log. A statement is contradicted at a moment if the r
 around that moment. So a statement of any length is rejected if it was not true at about that time.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections import defaultdict

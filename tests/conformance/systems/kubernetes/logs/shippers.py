@@ -1,7 +1,5 @@
 """What the policies of clouds and the filters of log shippers make of a whole audit log. Each function returns new events."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from hashlib import sha256

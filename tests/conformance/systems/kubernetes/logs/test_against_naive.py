@@ -1,7 +1,5 @@
 """Any run of a small control plane, with damaged logs: the checker and the searches of `naive` find the same violations."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from random import Random

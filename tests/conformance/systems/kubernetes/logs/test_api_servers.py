@@ -1,7 +1,5 @@
 """The rules for API servers find exactly the races that have happened in generated tests, and each kind of planted fault."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.logs.rules.hazards import RACES

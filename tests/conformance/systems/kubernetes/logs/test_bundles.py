@@ -1,7 +1,5 @@
 """A bundle gets the verdicts of the plain files in it, whatever else it has. Those files are the oracle."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

@@ -1,7 +1,5 @@
 """A report says what happened, to what, and why: quoted errors, lanes of workloads, and diffs."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 from io import BytesIO

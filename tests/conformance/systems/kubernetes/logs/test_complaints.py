@@ -1,7 +1,5 @@
 """A result opens with the failure that its logs show, however short they are. Errors that healthy processes have stay quiet."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.results.verdict import Verdict

@@ -1,7 +1,5 @@
 """Ordinary logs of etcd, hashicorp/raft and client-go: their verdicts, in every form in which people save them."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime, timedelta
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The writes in logs reach the rules of rules/ in their order, and a rule holds only where the logs have all that it reads."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

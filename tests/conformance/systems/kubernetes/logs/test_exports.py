@@ -1,7 +1,5 @@
 """Audit logs as clouds deliver them: in envelopes, and with Leases at the level Metadata."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

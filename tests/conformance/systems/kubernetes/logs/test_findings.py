@@ -1,7 +1,5 @@
 """The limits on the number of findings hide no violation."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, ObjectName, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited

@@ -1,7 +1,5 @@
 """The formats of logs: how they are read, alone and together, and what is rejected."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Incomplete logs: what is missing matters only to the writes that depend on it, and a suspect write is never a pass."""
 
-from __future__ import annotations
-
 import json
 from functools import partial
 

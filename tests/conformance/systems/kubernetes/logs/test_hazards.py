@@ -1,7 +1,5 @@
 """Each hazard excuses the violation that it causes, and not a similar one with another cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.logs.rules import hazards

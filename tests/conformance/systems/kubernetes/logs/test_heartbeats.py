@@ -1,7 +1,5 @@
 """The short way of heartbeats and of repeated gets changes no result, whatever is wrong with them."""
 
-from __future__ import annotations
-
 import json
 from random import Random
 

@@ -1,7 +1,5 @@
 """What ordinary logs say about damaged data, temporary copies, separate clusters and failed elections."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.results.verdict import Verdict

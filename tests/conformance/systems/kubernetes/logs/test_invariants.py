@@ -1,7 +1,5 @@
 """Users' invariants on the objects in logs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Logs of components that have lost a line or a line end."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 
 import pytest

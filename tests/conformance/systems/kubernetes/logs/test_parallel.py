@@ -1,7 +1,5 @@
 """Several processes read an audit log with the same result as one."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import os

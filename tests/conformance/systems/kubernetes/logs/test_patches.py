@@ -1,7 +1,5 @@
 """A logged patch has the effect that the reference API server gives it, or counts as ambiguous."""
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -1,7 +1,5 @@
 """Each property finds its planted bug in the logs of a small control plane, and nothing in them as they are."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Ordinary logs as people paste them: the message is found anywhere, then its time, then its process."""
 
-from __future__ import annotations
-
 import json
 import re
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The rules about controllers on the logs of a real control plane: whole, in parts, and with a specification changed."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from itertools import combinations

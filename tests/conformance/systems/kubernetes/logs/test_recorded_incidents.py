@@ -1,7 +1,5 @@
 """What `check` states about any part of the logs of real incidents agrees with what a client observed meanwhile."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import chain
 from random import Random

@@ -1,7 +1,5 @@
 """A replica is a series of processes, whatever their files are called, and it has recovered only when one of them works."""
 
-from __future__ import annotations
-
 import json
 from datetime import timedelta
 

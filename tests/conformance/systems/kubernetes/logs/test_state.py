@@ -1,7 +1,5 @@
 """The state of a control plane decides the headline and the verdict. Each outage has a twin that differs in one respect."""
 
-from __future__ import annotations
-
 import json
 from math import inf
 

@@ -1,7 +1,5 @@
 """Variants of real audit logs: a planted bug is found in each, and none makes a right write a violation."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import select_rules_for_logs

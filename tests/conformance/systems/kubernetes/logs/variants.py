@@ -1,7 +1,5 @@
 """Turns the events of a complete audit log into logs as people have them: at lower levels, cut, or with busy neighbours."""
 
-from __future__ import annotations
-
 import gzip
 import json
 import re

@@ -1,7 +1,5 @@
 """Each cluster keeps its promise with one more fault of each kind, except where the reason is known."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

@@ -1,7 +1,5 @@
 """The pages about findings show the schedules that exploration finds today."""
 
-from __future__ import annotations
-
 import doctest
 import re
 from pathlib import Path

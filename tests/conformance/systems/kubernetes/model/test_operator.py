@@ -1,7 +1,5 @@
 """Operators of users: what a pause, a crash and an API server that is behind do to them."""
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from random import Random

@@ -1,7 +1,5 @@
 """A property that needs a fix which Kubernetes lacks is not reported as holding."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Steps as sentences. The requests go to the reference API server, so responses and changes are real ones."""
 
-from __future__ import annotations
-
 from random import Random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each guarantee has one id, and every command accepts its aliases."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 

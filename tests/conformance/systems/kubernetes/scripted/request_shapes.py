@@ -4,8 +4,6 @@
 or else those of the reference.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 import sys

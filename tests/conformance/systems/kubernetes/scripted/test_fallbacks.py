@@ -1,7 +1,5 @@
 """Each periodic fallback of the reference has a script that fails without it, even if no fault is injected."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A watch that starts to lag at its process's own write finds missing expectations, and the main job tries it."""
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.commands.verify.claims import get_subject

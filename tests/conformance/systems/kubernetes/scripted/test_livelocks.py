@@ -1,7 +1,5 @@
 """Work that never ends within one turn of a process is reported, and does not hang."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import count
 

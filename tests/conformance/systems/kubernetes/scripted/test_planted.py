@@ -1,7 +1,5 @@
 """Each rule of the scripts finds a mistake that is planted in impl/, and so does each specification of scripts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 

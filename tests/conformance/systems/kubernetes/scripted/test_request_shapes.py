@@ -1,7 +1,5 @@
 """The reference sends the requests that the release sends, as released_requests.tsv lists them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A resync that is tried out finds lost wake-ups and dropped requeues, and allows only the gaps of the release."""
 
-from __future__ import annotations
-
 from importlib import import_module
 
 import pytest

@@ -1,7 +1,5 @@
 """A request of a script's setup that the reference wrongly rejects is a violation."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The seeded worlds vary each modelled field, raise no alarm on the reference, and name the seed that finds a mistake."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator

@@ -4,8 +4,6 @@
 conformance/systems/kubernetes/simulation/bugs.py with the first seed up to LAST.
 """
 
-from __future__ import annotations
-
 import sys
 
 from kubeproof.conformance.run.limits import Limits

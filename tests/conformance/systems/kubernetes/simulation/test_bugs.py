@@ -1,7 +1,5 @@
 """Documented bugs are found in simulated clusters, and the manual lists all of them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Each check of a simulated cluster finds a planted mistake, and passes the same run of the unchanged reference."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

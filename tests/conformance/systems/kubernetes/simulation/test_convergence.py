@@ -1,7 +1,5 @@
 """A cluster is at rest when all is as specified; each thing that is not is named."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any

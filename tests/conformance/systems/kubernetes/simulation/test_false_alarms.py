@@ -1,7 +1,5 @@
 """The checks pass rare coincidences of faults, in which the reference does nothing wrong."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.simulation.checks import CheckedCluster
 from kubeproof.impl.client.requests import PODS, create, get, replace

@@ -1,7 +1,5 @@
 """A run of the whole cluster follows the specifications, and one with a planted mistake does not."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

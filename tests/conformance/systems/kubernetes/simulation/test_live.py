@@ -1,7 +1,5 @@
 """Clusters with clients outside their world: a Run has all that they depend on."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from pathlib import Path

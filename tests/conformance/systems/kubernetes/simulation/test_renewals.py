@@ -1,7 +1,5 @@
 """Leaders that renew an old version of their Lease again and again are found."""
 
-from __future__ import annotations
-
 import json
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """What a client is told is compared with a log that is written by hand here, without a simulation."""
 
-from __future__ import annotations
-
 import json
 
 import pytest

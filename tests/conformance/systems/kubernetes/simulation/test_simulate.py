@@ -1,7 +1,5 @@
 """Simulated control planes are safe and come to rest, whatever faults happen."""
 
-from __future__ import annotations
-
 from hashlib import sha256
 from pathlib import Path
 

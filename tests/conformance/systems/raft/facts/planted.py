@@ -1,7 +1,5 @@
 """Builders of small traces, the states that tests start from, and a planted bug for each rule."""
 
-from __future__ import annotations
-
 from tests.conformance.systems.raft.facts.samples import Fact, without
 
 VOTERS = [1, 2, 3]

@@ -1,7 +1,5 @@
 """The reference as a source of facts: hooks around the loops of its simulated members, as a user would put them."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager

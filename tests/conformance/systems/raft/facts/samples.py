@@ -1,7 +1,5 @@
 """Facts for tests, and their verdicts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

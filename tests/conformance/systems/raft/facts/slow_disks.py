@@ -1,7 +1,5 @@
 """Facts of the reference in runs with crashes, partitions, changes of membership and slow disks."""
 
-from __future__ import annotations
-
 from functools import cache
 
 import pytest

@@ -1,7 +1,5 @@
 """Small traces: a planted bug for each property, what libraries may do, and damaged traces."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from itertools import zip_longest

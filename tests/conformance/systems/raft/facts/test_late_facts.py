@@ -1,7 +1,5 @@
 """What a node does before its hooks print it is no violation, and does not hide one."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.raft.facts.judge import judge

@@ -1,7 +1,5 @@
 """Traces that omit kinds of fact or start midway: less input never makes a right run violated, and what it shows is found."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from random import Random
 

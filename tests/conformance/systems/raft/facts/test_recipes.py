@@ -1,7 +1,5 @@
 """Each way to print a write, applied to runs of the reference with crashes and slow disks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 

@@ -1,7 +1,5 @@
 """The reference's simulator as an independent source of facts and Runs, and systematic edits of its facts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 

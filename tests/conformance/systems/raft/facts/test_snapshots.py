@@ -1,7 +1,5 @@
 """Snapshots with a stale membership, and snapshots that contradict the log."""
 
-from __future__ import annotations
-
 from tests.conformance.systems.raft.facts.planted import (
     APPLIED,
     CHANGE,

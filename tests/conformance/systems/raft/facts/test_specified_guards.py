@@ -4,8 +4,6 @@ The guards are read from the specifications, so a new one fails here until the c
 a guard, in every action that has it, or ACTION.GUARD, which takes precedence.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.models.membership import membership

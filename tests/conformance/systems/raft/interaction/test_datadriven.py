@@ -1,7 +1,5 @@
 """The datadriven format: what is read, what is refused."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Descriptions of what no scenario shows: rare fields."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.raft.interaction.describe import describe_entry, describe_message
 from kubeproof.impl.raft.types import (
     LOCAL_APPEND_THREAD,

@@ -1,7 +1,5 @@
 """Whatever is fed to the reader and the runner, the answer is a result; and what a rewritten file says is what it does."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The quorum suite: its alarms go off when the reference disagrees with the other computations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Verdicts: what a file that differs, that is no file of the suite, or that asks for too much comes to."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The runner on whole scenarios. That they hold is tested in tests/impl/raft/test_scenarios.py."""
 
-from __future__ import annotations
-
 import random
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a Run of another library may do although etcd's does not, and what no Raft may do."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

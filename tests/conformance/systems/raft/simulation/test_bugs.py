@@ -1,7 +1,5 @@
 """Every fault shows when it is on and does not when it is off."""
 
-from __future__ import annotations
-
 import io
 from dataclasses import fields
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What `simulate` promises: verdicts, evidence, limits, input that it refuses."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

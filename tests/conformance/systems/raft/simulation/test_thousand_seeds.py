@@ -3,8 +3,6 @@
 The known holes of the original are kept out as `draw_plan` and `draw_settings` say.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kubeproof.conformance.run.limits import Limits

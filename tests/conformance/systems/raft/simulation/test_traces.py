@@ -1,7 +1,5 @@
 """The Runs that ship are what the program makes today."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import msgspec

@@ -3,8 +3,6 @@
 It knows entries by (index, term) only, and looks at what messages, leaders' commit indexes and applications say about them.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 
 from kubeproof.conformance.systems.raft.trace import raft_events as events

@@ -1,7 +1,5 @@
 """Random events for the Raft checker, most of them such as its own view of the cluster allows: so they come far."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from typing import Any, get_args

@@ -1,7 +1,5 @@
 """Small good inputs of both formats, and what tests do with files."""
 
-from __future__ import annotations
-
 from functools import cache
 from pathlib import Path
 

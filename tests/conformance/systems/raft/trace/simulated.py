@@ -1,7 +1,5 @@
 """Whole runs of simulated clusters as lists of events, made without a checker: they go on behind a violation."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The teeth of every property on etcd-io/raft's traces: a correct trace with one thing changed, and the line that shows it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import replace

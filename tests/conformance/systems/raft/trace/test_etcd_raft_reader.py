@@ -1,7 +1,5 @@
 """The reader of etcd-io/raft's trace: what each event becomes, what may be there besides, and what is refused."""
 
-from __future__ import annotations
-
 from copy import deepcopy
 from typing import Any
 

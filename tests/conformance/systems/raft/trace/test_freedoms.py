@@ -1,7 +1,5 @@
 """What correct applications may do and etcd-io/raft's trace does not tell: such runs hold, with assumptions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Whatever a file holds, `check_file` comes back with one of the four verdicts, and never with an exception."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Callable, Sequence

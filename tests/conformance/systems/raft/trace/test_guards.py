@@ -1,7 +1,5 @@
 """Violations name the guard of a specification that does not hold: it exists, it is needed, and each is shown by some run."""
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Callable, Iterator

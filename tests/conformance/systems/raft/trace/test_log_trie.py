@@ -1,7 +1,5 @@
 """Logs in the trie against plain tuples of entries."""
 
-from __future__ import annotations
-
 from random import Random
 
 from hypothesis import given, settings

@@ -1,7 +1,5 @@
 """Traces that are not whole, or not in one file: joined they are judged as one, and alone they break no property."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime

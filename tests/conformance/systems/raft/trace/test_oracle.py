@@ -1,7 +1,5 @@
 """The Raft checker against a naive one: it never sees less, and neither raises an alarm where nothing is wrong."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace

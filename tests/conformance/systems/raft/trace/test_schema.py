@@ -1,7 +1,5 @@
 """The JSON Schema of a Run's line: current, and as strict as the reader."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The set of sent messages against a dict, its memory, and what tells messages apart."""
 
-from __future__ import annotations
-
 import sys
 from array import array
 from random import Random

@@ -1,7 +1,5 @@
 """What may be on a disk after a crash, against an enumeration of all crash points."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from random import Random
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 What a run cannot be judged without is asked for, and its absence is never taken for a violation.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable
 from functools import cache

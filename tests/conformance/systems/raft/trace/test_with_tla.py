@@ -1,7 +1,5 @@
 """Runs in the form in which etcd-io/raft's own trace tells them: with much less in them they still hold, and still break."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict, deque
 from pathlib import Path
 from random import Random

@@ -3,8 +3,6 @@
 Much is lost: payloads, learners, pre-votes, reads, what is applied, crashes and the network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

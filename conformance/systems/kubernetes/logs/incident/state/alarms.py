@@ -4,8 +4,6 @@ An alarm outlasts any restart. etcd 3.4 logs when it raises and disarms one, but
 logs have only the rejections, so there an alarm ends when a series of these ceases while the same logs go on.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Reads the state from audit logs: who holds each Lease, and whether the API servers fail where the logs end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited

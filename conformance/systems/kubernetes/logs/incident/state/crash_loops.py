@@ -3,8 +3,6 @@
 Some candidate is always waiting then, so each replica looks as if it were back. But nothing is done until a leader stays up.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from math import inf

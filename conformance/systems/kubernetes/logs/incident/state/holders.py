@@ -5,8 +5,6 @@ that exits is no outage by itself: its successor may have no log here. The elect
 has crashed, and no other is available. A component without leader election is followed under the name of its usual Lease.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise

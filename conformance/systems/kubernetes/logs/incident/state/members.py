@@ -5,8 +5,6 @@ that is cut off says the same of all others. So a member's own lines overrule it
 removed is no witness.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Builds the state of a control plane from its ordinary logs: first that of etcd, and then of those that depend on it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Without a quorum the API servers fail, and then the leaders lose their Leases. T
 service on which the others depend.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The `Period`, of which the state of a control plane consists, and the arithmetic of periods."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable, Iterator
 from enum import StrEnum

@@ -4,8 +4,6 @@ Such a process logs each failure, but no success. So it fails from the first err
 the end if its log stops before its next attempt is due.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import pairwise

@@ -5,8 +5,6 @@ the other logs. The part in which another member confirms a leader, or a write s
 rest the quorum is `lost`, or `doubtful` if the members without a log could form one. That lasts until a line shows a quorum.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ A healthy API server is silent for minutes, and so is one that was killed. So th
 a dead server show that one (holders.py).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import pairwise

@@ -6,8 +6,6 @@ restore of all members passes through a time with two cluster ids. So a split ne
 only keep rejecting each other's cluster id, it is `doubtful`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A member that waits for a sync does not count its election timeout. So a store w
 the durations of its syncs show the outage.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 

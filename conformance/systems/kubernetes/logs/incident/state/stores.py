@@ -5,8 +5,6 @@ member, even if it was replaced or restored under a new id, and of one etcd, eve
 and a store has all members that know of each other. A rotated log has no election and often no id, but still belongs to one.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ readers/components/replicas.py joins the logs that certainly belong together. Th
 The outages do not depend on it: a running process serves, whichever replica it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kubeproof.conformance.run.settings.names import join_names

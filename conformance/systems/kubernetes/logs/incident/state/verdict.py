@@ -3,8 +3,6 @@
 No finite log can show that a cluster never recovers. So an outage that continues is a gap, and never a violation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.run.reading.format import TraceFinding

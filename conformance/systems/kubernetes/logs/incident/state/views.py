@@ -4,8 +4,6 @@ That is only its view. A member that is killed or paused keeps its last one, so 
 confirm it. A member without a leader campaigns at each election timeout, so any other line is such a confirmation.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace

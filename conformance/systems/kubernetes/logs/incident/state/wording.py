@@ -1,7 +1,5 @@
 """Words a period of failure: as a state with its times for a headline, and as two events for the timeline."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ Nomad's regions, or Vault with Consul, and mixing them up would look like two le
 module to join the processes whose logged Raft configurations share a server.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ Such a line is proof by itself that `same_hash` or `durable_state` is violated. 
 about a temporary copy of the data (temporary.py), or if a damaged file may not belong to a Raft member at all.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log

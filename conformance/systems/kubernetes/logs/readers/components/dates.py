@@ -7,8 +7,6 @@ order in which each log was written.
 For Raft, times decide nothing except the order of one member's files.
 """
 
-from __future__ import annotations
-
 from bisect import bisect
 from collections.abc import Sequence
 from itertools import chain, pairwise

@@ -5,8 +5,6 @@ every element of an array for a possible record. It yields those that contain a 
 their line numbers. records.py feeds it line by line, and a truncated file still yields its records.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

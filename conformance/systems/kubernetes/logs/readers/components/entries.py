@@ -4,8 +4,6 @@ A line is relevant if it matches a pattern of messages.py, such as "became leade
 stay in memory. reader.py builds them, and the checks of this folder and the incident timeline read them.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Go wraps errors, so one of them appears at the end of many different messages. K
 messages. messages.py searches all lines for them, reader.py keeps the quotation, and the incident timeline shows it.
 """
 
-from __future__ import annotations
-
 import re
 from enum import IntEnum
 from functools import lru_cache

@@ -5,8 +5,6 @@ into dotted paths, and `find_layout` ranks these paths by lists of known names. 
 any particular collector.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

@@ -6,8 +6,6 @@ in which times.py and origins.py look for a timestamp and names. Outer envelopes
 calls it for each candidate line.
 """
 
-from __future__ import annotations
-
 import re
 from functools import reduce
 from itertools import islice

@@ -5,8 +5,6 @@ That is the only sign of which process has written the next lines, and mixing up
 module turns such a line into the file name that the excerpt would have had.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from itertools import pairwise

@@ -4,8 +4,6 @@ Read as one, a later record would get the time and the process of the first, or 
 as minikube and operators do. A quote follows a space or a quotation mark, and is of the past.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import pairwise
 

@@ -10,8 +10,6 @@ takes an error without flags or paths of Kubernetes, in a file like `shop.log` t
 in a log whose label or path names another pod.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence

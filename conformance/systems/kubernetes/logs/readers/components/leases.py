@@ -8,8 +8,6 @@ If an overlap may be an artifact of time zones, of a missing file, or of several
 `unknown`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

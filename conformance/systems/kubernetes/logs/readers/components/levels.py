@@ -4,8 +4,6 @@ No list of messages is complete. But any line shows that its process is alive, a
 records.py selects a few such lines of each block, and headers.py reads them with `match_header`.
 """
 
-from __future__ import annotations
-
 import re
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import OF_K3S, Kind, MessageMatch, Pattern

@@ -4,8 +4,6 @@ Only a holder renews a Lease, and only a candidate wins an election. A log that 
 line counts as lost only if the log has an earlier state of the same process, which the later line contradicts.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict

@@ -5,8 +5,6 @@ make that hard: a file may mix several members, an excerpt may lack the cluster 
 restore from a backup restarts the terms under the same id. `find_clusters` sorts this out.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ Nearly all lines of a log match nothing. So each row has a literal keyword, and 
 before any line is parsed.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from functools import cache, lru_cache

@@ -5,8 +5,6 @@ etcd.log.1 both become "etcd", while cp-1/etcd.log and cp-2/etcd.log become "cp-
 meaningless name, such as 0.log in /var/log/pods, is named after its folder.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence

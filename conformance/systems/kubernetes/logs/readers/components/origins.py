@@ -5,8 +5,6 @@ must keep them apart. headers.py passes the fields of a record to `read_labels`,
 the same name and file in their `Origin` form one log.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import NamedTuple

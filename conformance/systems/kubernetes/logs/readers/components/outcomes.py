@@ -3,8 +3,6 @@
 The checks in raft.py, leases.py and damage.py all report to one `Outcomes`. logs/ordinary.py then adds it to the account.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kubeproof.conformance.run.reading.format import TraceFinding

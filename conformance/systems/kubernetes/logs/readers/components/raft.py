@@ -5,8 +5,6 @@ and only for an up-to-date candidate, and it keeps its stored entries across res
 logging a change and storing it. logs/ordinary.py calls them for each cluster that members.py has found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ A recognized message without a time or a subject cannot be checked. It is kept a
 `holds`.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import insort
 from collections.abc import Iterable, Iterator

@@ -5,8 +5,6 @@ verbose`, or the YAML of `gcloud logging read`. `find_records` tells these apart
 text or as flat fields for reader.py. For speed it skips nearly all records that have no keyword of messages.py.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Callable, Iterable, Iterator

@@ -5,8 +5,6 @@ etcd or the same process, or if one name only adds words or a container's id to 
 as those of two concurrent logs do, since such words name machines. All else is left open, in `Log.possible_successors`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence

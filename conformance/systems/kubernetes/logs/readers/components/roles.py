@@ -4,8 +4,6 @@ The role of a log is a component such as "kube-scheduler", or the Lease of an op
 replicas.py joins only logs of one role, and last_words.py reads plain text only in the logs of the control plane.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -5,8 +5,6 @@ force-new-cluster (k3s, pkg/etcd/etcd.go, StartEmbeddedTemporary). That etcd has
 then discarded. Taken for the member, it would look like a second leader of a term.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log

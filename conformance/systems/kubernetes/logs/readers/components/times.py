@@ -5,8 +5,6 @@ only tells when the line arrived. `combine` takes the best of both for headers.p
 from other lines.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from datetime import UTC, datetime

@@ -5,8 +5,6 @@ term. It might be the very line that shows a violation, so skipping it must not 
 the properties that they concern, and tells the user how to save a better log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER

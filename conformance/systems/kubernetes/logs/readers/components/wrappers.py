@@ -5,8 +5,6 @@ directly with the program's, such as `etcd[812]`. reader.py would take these for
 after reading.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Maps the writes of ServiceAccounts, and of the Secrets for their tokens, in logs to models/accounts.py."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.refinement.judge import StepChecker

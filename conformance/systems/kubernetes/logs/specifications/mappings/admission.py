@@ -4,8 +4,6 @@ The specification has no arithmetic. So a new object stands for the last unit of
 for one that holds this unit, if they leave too little.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.refinement.judge import NotAllowed, StepChecker

@@ -1,7 +1,5 @@
 """Maps the writes, lists and watches in logs to models/api.py."""
 
-from __future__ import annotations
-
 from functools import cache, partial
 
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, Listing, Request

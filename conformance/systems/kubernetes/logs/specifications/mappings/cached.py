@@ -1,7 +1,5 @@
 """What several mappings conclude from the versions of an object that a cache may have had."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.systems.kubernetes.logs.history.tallies import LAG_S
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import describe_lacking_version
 from kubeproof.conformance.systems.kubernetes.objects.caches import Cached

@@ -5,8 +5,6 @@ Only the reconstructed writes tell which finalizers a removed object had, since 
 `decide_removal` takes those.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cache, partial
 from typing import ClassVar, NamedTuple

@@ -1,7 +1,5 @@
 """Maps the finalizers of Services, the deletions of nodes and the ranges of their pods in logs to models/cloud.py."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from ipaddress import IPv4Network, IPv6Network, ip_network
 

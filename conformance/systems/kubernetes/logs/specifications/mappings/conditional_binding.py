@@ -3,8 +3,6 @@
 refinement/real_writes/capacity.py maps the scheduler.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kubeproof.conformance.refinement.judge import StepChecker

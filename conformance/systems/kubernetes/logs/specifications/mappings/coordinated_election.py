@@ -1,7 +1,5 @@
 """Maps the writes of Leases with the strategy OldestEmulationVersion in logs to models/coordinated_election.py."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from fractions import Fraction

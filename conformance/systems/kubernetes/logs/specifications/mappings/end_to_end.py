@@ -1,7 +1,5 @@
 """Maps the writes and the linearizable reads in logs to models/end_to_end, as if etcd had one member."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache, partial
 

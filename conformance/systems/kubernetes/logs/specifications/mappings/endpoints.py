@@ -1,7 +1,5 @@
 """Maps the writes of EndpointSlices in logs to models/endpoints, one endpoint after the other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import cache

@@ -3,8 +3,6 @@
 Only then is it known whether the store has lost writes, and how far the clocks differ.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Maps the lives of pods in logs to models/kubelets.py. The name of a pod stands for its identity."""
 
-from __future__ import annotations
-
 from functools import cache, partial
 
 from kubeproof.conformance.refinement.judge import StepChecker

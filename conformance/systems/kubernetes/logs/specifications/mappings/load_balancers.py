@@ -4,8 +4,6 @@ It adds its finalizer before it ensures a load balancer, writes the addresses af
 deleted the load balancer.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from kubeproof.conformance.refinement.judge import StepChecker

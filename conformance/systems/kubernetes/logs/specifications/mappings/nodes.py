@@ -1,7 +1,5 @@
 """Maps the Leases of nodes, and the writes that declare a node unreachable, to models/nodes.py."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterator
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """Maps the route controller's writes of the condition NetworkUnavailable to models/routes.py."""
 
-from __future__ import annotations
-
 from kubeproof.conformance.refinement.judge import StepChecker
 from kubeproof.conformance.systems.kubernetes.logs.specifications.caches import ANY_LAG
 from kubeproof.conformance.systems.kubernetes.logs.specifications.mappings.cached import add_doubt

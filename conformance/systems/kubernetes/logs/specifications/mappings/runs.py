@@ -1,7 +1,5 @@
 """Short runs of a specification, one of which has to explain a write."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from functools import lru_cache

@@ -4,8 +4,6 @@ The specification has no arithmetic. So a node has two units of its scarcest res
 pod that needs more than the rest has a share with both.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import cache, partial, reduce
 

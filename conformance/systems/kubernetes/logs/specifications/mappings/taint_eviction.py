@@ -1,7 +1,5 @@
 """Maps the evictions for taints in logs to models/taint_eviction. Each taint NoExecute counts like that of a lost node."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from functools import cache
 from math import ceil, inf

@@ -1,7 +1,5 @@
 """Objects are rendered, and refused, as Flux, Argo CD and Helm do."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import subprocess

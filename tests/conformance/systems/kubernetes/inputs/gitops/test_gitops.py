@@ -1,7 +1,5 @@
 """The objects of Flux and Argo CD lead to the manifests that those tools would apply."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import tarfile

@@ -1,7 +1,5 @@
 """YAML bodies in JSON, with the types that Go's YAML library gives to texts."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded answers of an API server: what is the same, what is not, and where."""
 
-from __future__ import annotations
-
 import gzip
 import importlib.util
 import json

@@ -1,7 +1,5 @@
 """Bodies of requests in recordings: whatever was sent is sent again."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

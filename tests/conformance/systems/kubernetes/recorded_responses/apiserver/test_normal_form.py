@@ -1,7 +1,5 @@
 """Users name their kinds and fields as they like, also like those that the normal form changes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded answers of Kubernetes' storage layer: which answers of a read are right, and which are not."""
 
-from __future__ import annotations
-
 import json
 from itertools import product
 from pathlib import Path

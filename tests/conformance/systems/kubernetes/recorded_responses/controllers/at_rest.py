@@ -1,7 +1,5 @@
 """The state of a cluster at rest: as the documentation of each kind says that the specs ask for it, and as it is."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

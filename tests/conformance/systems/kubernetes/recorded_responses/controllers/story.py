@@ -1,7 +1,5 @@
 """A control plane with nodes, users who change its objects, and crashes of its components."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from random import Random

@@ -1,7 +1,5 @@
 """Whatever users do, and whenever components crash, the cluster comes to rest in the state that the specs ask for."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import replace
 from typing import Any

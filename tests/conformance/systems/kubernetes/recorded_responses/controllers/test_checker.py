@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded work of controllers: what is the same, what is not, and where."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable

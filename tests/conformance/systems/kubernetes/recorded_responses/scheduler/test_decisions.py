@@ -1,7 +1,5 @@
 """`kubeproof check` on recorded decisions of kube-scheduler."""
 
-from __future__ import annotations
-
 import json
 from copy import deepcopy
 
