@@ -133,7 +133,7 @@ def test_a_comparison_with_a_commit_runs_that_commit_and_leaves_no_file(tmp_path
 
 def test_an_unknown_option_is_noticed(tmp_path, monkeypatch):
     with pytest.raises(SystemExit):
-        parse_arguments("python -m benchmarks.reverted_fixes CLONES --absent", tmp_path, monkeypatch)
+        parse_arguments("python -m benchmarks.track_record RELEASES --absent", tmp_path, monkeypatch)
 
 
 def test_the_readme_has_the_same_figures():
