@@ -5,8 +5,7 @@ from collections.abc import Mapping
 from contextlib import ExitStack
 from threading import Thread
 
-from benchmarks.upstream_coverage.counters import SAVE
-from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, REQUEST_S, Process, start_control_plane
+from kubeproof.conformance.conform.real_replay.control_plane import LOOPBACK, Process, start_control_plane
 from kubeproof.conformance.conform.real_replay.waiting import wait_for
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.interruption import defer_signals
@@ -88,11 +87,6 @@ class CloudCluster:
             if time.monotonic() - since >= QUIET_S:
                 return [ClusterObject(kind, value) for kind, values in lists.items() for value in values]
             time.sleep(0.5)
-
-    def save_counters(self) -> None:
-        """Let the manager exit."""
-        self._manager.send_signal(SAVE)
-        self._manager.popen.wait(REQUEST_S)
 
     def _has_routes(self) -> bool:
         self._manager.require_running()

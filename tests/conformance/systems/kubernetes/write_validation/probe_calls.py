@@ -1,4 +1,4 @@
-"""Stores the calls of a probe of benchmarks/upstream_coverage in probed/, and reads them.
+"""Stores the calls of a probe of probes/ in probed/, and reads them.
 
 `python -m tests.conformance.systems.kubernetes.write_validation.probe_calls FILE/NAME...` records with Kubernetes 1.34 from the
 PATH.
@@ -42,8 +42,8 @@ def write_calls(name: str, calls: list[Call]) -> None:
 
 
 if __name__ == "__main__":
-    from benchmarks.upstream_coverage.plans import run_probe
-    from benchmarks.upstream_coverage.probe import load_probes, parse_probe
+    from tests.conformance.systems.kubernetes.write_validation.probes.probe import load_probes, parse_probe
+    from tests.conformance.systems.kubernetes.write_validation.probes.running import run_probe
 
     for probe in sys.argv[1:]:
         write_calls(probe, list_calls(run_probe(parse_probe(probe, load_probes()[probe]), RELEASE).journal, RELEASE))

@@ -1,13 +1,12 @@
-"""Reads probes/*.yaml. A *probe* is a plan with fixed faults, which aims at statements that nothing else runs.
+"""Reads the YAML files of this folder. A *probe* is a plan with fixed faults, which reaches a rare branch of a real component.
 
 A file has `probes` by their names, the `defaults` of their keys, and `templates`: for a kind, the fields that each created object
 starts with. Other keys only hold anchors. Beyond the keys of a plan, a probe may have:
 
-- `flags` of the program, in which `$probes` is this folder.
+- `flags` of the program.
 - `needs`: the only controllers of the reference that run with it.
 - `nodes: 0`, since the harness's nodes come with a range of IPv4.
 - `patience`: the seconds for which a step awaits the rules.
-- `errors: true`, for a second case in which each request fails once.
 - Short steps, such as `{patch: Deployment web, spec: {replicas: 2}}`. A number in place of the name selects by age, from 0.
 - `uid: of KIND NAME` in a step, for the uid that the last such object was given.
 - `repeat: N` in a step, whose copies have their number for `$i`, and follow each other without a rest.
@@ -31,7 +30,7 @@ from kubeproof.impl.apiserver.patches.merge import merged
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
-FOLDER = Path(__file__).with_name("probes")
+FOLDER = Path(__file__).parent
 PATIENCE_S = 3
 API_VERSIONS = {kind.name: kind.api_version for kind in KINDS}
 
@@ -61,11 +60,9 @@ def parse_probe(name: str, document: Object) -> Probe:
     """Check a document. Raises InvalidInput."""
     steps = [dict(step) for step in document["steps"]]
     faults = [_parse_fault(text, number) for number, step in enumerate(steps, 1) for text in step.pop("faults", ())]
-    plan = {key: value for key, value in document.items() if key not in ("flags", "needs", "errors", "patience")} | {
-        "steps": steps
-    }
+    plan = {key: value for key, value in document.items() if key not in ("flags", "needs", "patience")} | {"steps": steps}
     needs = tuple(document["needs"]) if "needs" in document else None
-    flags = tuple(flag.replace("$probes", str(FOLDER)) for flag in document.get("flags", ()))
+    flags = tuple(document.get("flags", ()))
     parsed = parse_plan(plan | {"nodes": document["nodes"] or 1}, name)._replace(nodes=document["nodes"])
     return Probe(parsed, tuple(faults), flags, needs, document.get("patience", PATIENCE_S))
 

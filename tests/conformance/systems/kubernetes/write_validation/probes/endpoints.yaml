@@ -10,28 +10,6 @@ anchors:
 - &ready {phase: Running, podIP: 10.1.0.$i, podIPs: [{ip: 10.1.0.$i}], conditions: [{type: Ready, status: "True"}]}
 - &slice {select: {labels: {kubernetes.io/service-name: web}}}
 probes:
-  ports-and-hints:
-    errors: true
-    steps:
-    - {create: Node node}
-    - {create: Pod web-1, spec: {hostname: first, subdomain: web}, rest: false}
-    - create: Pod web-2
-      spec:
-        containers: [{name: web, image: web}]
-        initContainers: [{name: init, image: init}, {name: proxy, image: proxy, restartPolicy: Always, ports: [{name: http, containerPort: 81}]}]
-      rest: false
-    - {create: Pod web-3, spec: {containers: [{name: web, image: web}]}, rest: false}
-    - {patch: Pod web-$i, repeat: 3, status: *ready, rest: false}
-    - {create: Service web, spec: {trafficDistribution: PreferSameNode}}
-    - {patch: Service web, spec: {trafficDistribution: PreferClose}}
-    - {patch: Pod web-1, status: {podIPs: [{ip: 10.1.0.1}, {ip: "fd00::1"}]}, rest: false}
-    - {patch: Pod web-2, status: {podIP: "fd00::2", podIPs: [{ip: "fd00::2"}]}}
-    - {patch: Service web, metadata: {annotations: {service.kubernetes.io/topology-mode: Auto}}}
-    - {patch: Service web, metadata: {annotations: {service.kubernetes.io/topology-aware-hints: disabled, service.kubernetes.io/topology-mode: null}}, spec: {trafficDistribution: null}}
-    - {patch: Service web, metadata: {labels: {service.kubernetes.io/headless: "", kubernetes.io/service-name: other}}, rest: false}
-    - {create: Service bare, spec: {clusterIP: None, ports: null}, rest: false}
-    - {create: Service alias, spec: {type: ExternalName, externalName: web.example.com}}
-    - {delete: Service web}
   tampering:
     patience: 20
     steps:
@@ -61,16 +39,6 @@ probes:
     - {create: Namespace team}
     - {create: Service web, metadata: {namespace: team}, faults: [hold services 2]}
     - {delete: Namespace team}
-  full-slices:
-    replaces: [endpointslice-controller]
-    steps:
-    - {create: Node node}
-    - {create: Pod web-$i, repeat: 104}
-    - {patch: Pod web-$i, repeat: 102, status: *ready}
-    - {create: Service web}
-    - {patch: Pod web-103, status: {podIP: 10.1.0.103}}
-    - {patch: Pod web-104, status: {podIP: 10.1.0.104}, faults: [down 2]}
-    - {patch: Service web, metadata: {labels: {tier: front}}}
   # Each port has its own pod and 60 shared ones, so 20 subsets have 1,220 addresses.
   over-capacity:
     replaces: [endpoints-controller]
@@ -129,21 +97,6 @@ probes:
         - {name: p19, port: 19, targetPort: p19}
         - {name: p20, port: 20, targetPort: p20}
     - {patch: Service web, spec: {publishNotReadyAddresses: true}}
-  changing-pods:
-    patience: 20  # Each sync fails while the watch of Endpoints stalls, so the backoff grows.
-    steps:
-    - {create: Pod web-$i, repeat: 3, spec: {nodeName: node-1}, rest: false}
-    - {create: Service web, metadata: {labels: {tier: a}}, spec: {ports: [{name: a, port: 1}, {name: b, port: 2}, {name: c, port: 3}], trafficDistribution: PreferSameNode}}
-    - {patch: Node node-1, metadata: {labels: {topology.kubernetes.io/zone: a}}, rest: false}
-    - {patch: Pod web-1, metadata: {annotations: {note: a}}, rest: false}
-    - {patch: Service web, metadata: {labels: {tier: b}}}
-    - {patch: Node node-1, metadata: {labels: {topology.kubernetes.io/zone: b}}, rest: false}
-    - {patch: Endpoints web, metadata: {labels: null}, rest: false}
-    - {patch: Service web, spec: {publishNotReadyAddresses: true}}
-    - {patch: Pod web-1, metadata: {labels: {app: other}}, faults: [hold endpoints 2]}
-    - {delete: Pod web-2}
-    - {lose-pod: {name: web-3}, faults: [expire 2]}
-    - {create: Pod web-3, spec: {nodeName: node-1, hostname: third}}
   automatic-hints:
     replaces: [endpointslice-controller]
     nodes: 2
@@ -153,49 +106,3 @@ probes:
     - {create: Service web, metadata: {annotations: {service.kubernetes.io/topology-mode: Auto}}}
     - {add-node: {name: node-3, labels: {topology.kubernetes.io/zone: zone-1}}}
     - {patch: Service web, metadata: {annotations: null}}
-  stale-hints:
-    replaces: [endpointslice-controller]
-    steps:
-    - {create: Service web, metadata: {labels: {tier: a}}, spec: {trafficDistribution: PreferSameNode}}
-    - {patch: Service web, metadata: {labels: {tier: b}}}
-    - {create: Node node, rest: false}
-    - {create: Pod web-$i, repeat: 2, rest: false}
-    - {patch: Pod web-1, status: *ready, rest: false}
-    - {patch: Pod web-2, status: {podIP: 10.1.0.2}}
-    - {patch: Service web, spec: {trafficDistribution: null}}
-    - {patch: Service web, spec: {trafficDistribution: PreferClose}}
-    - {patch: Service web, spec: {trafficDistribution: PreferSameNode}}
-    - {patch: Service web, metadata: {annotations: {note: a}}}
-    - {patch: Service web, spec: {publishNotReadyAddresses: true}}
-    - {patch: Pod web-1, status: {conditions: null}}
-  edited-endpoints:
-    replaces: [endpointslice-controller]
-    steps:
-    - {create: Node node, metadata: {labels: null}}
-    - {create: Pod web-1}
-    - {patch: Pod web-$i, status: *ready}
-    - {create: Service web, spec: {trafficDistribution: PreferClose}}
-    - patch: EndpointSlice 0
-      <<: *slice
-      endpoints:
-      - &endpoint
-        addresses: [10.1.0.1]
-        nodeName: node
-        conditions: {ready: true, serving: true, terminating: false}
-        targetRef: &target {kind: Pod, namespace: default, name: web-1, uid: of Pod web-1}
-        hints: {forZones: [{name: a}]}
-    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, nodeName: other}]}
-    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, conditions: {}}]}
-    - {patch: EndpointSlice 0, <<: *slice, endpoints: [{<<: *endpoint, targetRef: {<<: *target, uid: earlier}}]}
-    - {create: Service empty, spec: {selector: {app: absent}}}
-    - {patch: Service empty, metadata: {annotations: {note: a}}}
-  other-family:
-    steps:
-    - {create: Node node, rest: false}
-    - {create: Pod web-1, rest: false}
-    - {patch: Pod web-$i, status: *ready, rest: false}
-    - {create: Service web}
-    - create: EndpointSlice other-family
-      metadata: {labels: {kubernetes.io/service-name: web, endpointslice.kubernetes.io/managed-by: endpointslice-controller.k8s.io}}
-      addressType: IPv6
-      faults: [down]

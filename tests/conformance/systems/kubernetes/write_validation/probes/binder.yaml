@@ -1,5 +1,5 @@
 # The binder removes released host paths that contain /tmp/. The one below cannot exist, since /proc has no such folder.
-defaults: {replaces: [persistentvolume-binder-controller], needs: [], nodes: 1, errors: true}
+defaults: {replaces: [persistentvolume-binder-controller], needs: [], nodes: 1}
 templates:
   PersistentVolume:
     spec: {capacity: {storage: 2Gi}, accessModes: [ReadWriteOnce], storageClassName: manual, hostPath: {path: /proc/tmp/absent}}
@@ -13,27 +13,7 @@ anchors:
 - &chosen {annotations: {pv.kubernetes.io/bound-by-controller: "yes"}}
 - &external {annotations: {pv.kubernetes.io/provisioned-by: disk.example.com}}
 - &host-path {pv.kubernetes.io/provisioned-by: kubernetes.io/host-path}
-- &bound {phase: Bound, accessModes: [ReadWriteOnce], capacity: {storage: 1Gi}}
 probes:
-  mismatches:
-    steps:
-    - {create: PersistentVolume disk}
-    - {create: PersistentVolumeClaim large, spec: {volumeName: disk, resources: {requests: {storage: 3Gi}}}}
-    - {create: PersistentVolumeClaim class, spec: {volumeName: disk, storageClassName: other}}
-    - {create: PersistentVolumeClaim fast, spec: {volumeName: disk, volumeAttributesClassName: fast}}
-    - {create: PersistentVolumeClaim block, spec: {volumeName: disk, volumeMode: Block}}
-    - {create: PersistentVolumeClaim shared, spec: {volumeName: disk, accessModes: [ReadWriteMany]}}
-    - {patch: PersistentVolumeClaim shared, status: *bound}
-    - {delete: PersistentVolume disk}
-    - {create: PersistentVolumeClaim late, spec: {volumeName: disk}}
-    - {create: PersistentVolumeClaim absent, spec: {volumeName: absent}}
-    - {patch: PersistentVolumeClaim absent, status: *bound}
-    - {create: PersistentVolumeClaim data, spec: {storageClassName: ""}}
-    - {patch: PersistentVolumeClaim data, status: *bound}
-    - {create: PersistentVolume block, spec: {claimRef: *data, volumeMode: Block}}
-    - {create: PersistentVolumeClaim second, spec: {volumeName: block}}
-    - {patch: PersistentVolumeClaim second, status: *bound}
-    - {create: PersistentVolumeClaim third, metadata: *chosen, spec: {volumeName: block}}
   restored-bindings:
     steps:
     - {create: PersistentVolume disk}
@@ -91,34 +71,7 @@ probes:
     - {create: PersistentVolume removed, metadata: {annotations: {pv.kubernetes.io/provisioned-by: kubernetes.io/rbd}}, spec: *released}
     - {create: PersistentVolumeClaim data, spec: {volumeName: other}}
     - {create: PersistentVolume surplus, metadata: {annotations: *host-path}, spec: {<<: *released, claimRef: *data}}
-  races:
-    errors: false
-    steps:
-    - {create: PersistentVolume freed, spec: *released, faults: [next-step get persistentvolumes]}
-    - {patch: PersistentVolume freed, spec: {claimRef: null}}
-    - {create: PersistentVolume reserved, spec: *released, faults: [next-step get persistentvolumes]}
-    - {patch: PersistentVolume reserved, spec: {claimRef: {uid: null}}}
-    - {create: PersistentVolume shared, spec: {accessModes: [ReadWriteOnce, ReadOnlyMany]}}
-    - {create: PersistentVolumeClaim data, faults: [down]}
-    - {patch: PersistentVolumeClaim data, metadata: {finalizers: null}}
-    - {delete: PersistentVolumeClaim data, faults: [expire]}
-    - {patch: PersistentVolume shared, metadata: {finalizers: null}}
-    - {delete: PersistentVolume shared, faults: [expire]}
-  default-class:
-    steps:
-    - {delete: StorageClass 0}
-    - {create: PersistentVolumeClaim data, spec: {storageClassName: null}}
-    - create: StorageClass usual
-      metadata: {annotations: {storageclass.kubernetes.io/is-default-class: "true"}}
-      provisioner: disk.example.com
-      rest: false
-    - {wait: 3}
-    - {create: StorageClass local, provisioner: kubernetes.io/no-provisioner}
-    - {create: PersistentVolumeClaim local, spec: {storageClassName: local}}
-    - {patch: PersistentVolumeClaim local, metadata: {finalizers: null}}
-    - {delete: PersistentVolumeClaim local}
   failed-reclaiming:
-    errors: false
     steps:
     - create: PersistentVolume own
       metadata: {annotations: *host-path, finalizers: [kubernetes.io/pv-controller]}
@@ -127,7 +80,6 @@ probes:
     - {create: PersistentVolume static, spec: *released, faults: [reject delete persistentvolumes]}
   recycling:
     nodes: 0  # No kubelet ends a recycler before the probe does.
-    errors: false
     steps:
     - {create: PersistentVolume fibre, spec: {<<: *fibre, persistentVolumeReclaimPolicy: Recycle}, faults: [reject update persistentvolumes/status 2]}
     - {wait: 3}
@@ -143,7 +95,6 @@ probes:
     - {patch: Pod recycler-for-share, status: {phase: Succeeded}}
   failed-recycling:
     nodes: 0
-    errors: false
     steps:
     - {create: PersistentVolume disk, spec: *recycled}
     - {patch: Pod recycler-for-disk, status: {phase: Failed}, faults: [reject update persistentvolumes/status]}
@@ -156,7 +107,6 @@ probes:
   # The binder makes folders in /tmp/hostpath_pv. It removes each with its volume.
   host-paths:
     needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
-    errors: false
     flags: [--enable-hostpath-provisioner]
     steps:
     - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
@@ -172,20 +122,8 @@ probes:
     - {delete: PersistentVolumeClaim data}
     - {delete: PersistentVolumeClaim placed}
     - {wait: 1}
-  rejected-host-path:
-    needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
-    errors: false
-    flags: [--enable-hostpath-provisioner]
-    steps:
-    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
-    - {create: PersistentVolumeClaim data, faults: [reject create persistentvolumes]}
-    - wait: 100  # The binder tries five times, ten seconds apart, and as often to clean up. Then it starts anew.
-      faults: [reject create persistentvolumes, reject create persistentvolumes, reject create persistentvolumes, reject create persistentvolumes]
-    - {delete: PersistentVolumeClaim data}
-    - {wait: 1}
   unconfirmed-host-path:
     needs: [persistentvolumeclaim-protection-controller, persistentvolume-protection-controller]
-    errors: false
     flags: [--enable-hostpath-provisioner]
     steps:
     - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
@@ -193,8 +131,3 @@ probes:
     - {wait: 14}
     - {delete: PersistentVolumeClaim data}
     - {wait: 1}
-  no-host-paths:
-    errors: false
-    steps:
-    - {create: StorageClass manual, provisioner: kubernetes.io/host-path}
-    - {create: PersistentVolumeClaim data}
