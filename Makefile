@@ -6,7 +6,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-newest test-ray test-electors test-site check docs site benchmark mutants corpus plan-choice lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-newest test-ray test-electors test-site screens check docs site benchmark mutants corpus plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -124,6 +124,9 @@ FAST := -m 'fast and not long and not slow' $(shell grep -rlF --include='test_*.
 
 test-fast: setup  ## run the quickest tests
 	$(RUN) pytest -q $(FAST)
+
+screens: setup  ## rewrite the recorded wording that tests compare with; then read the diff of the *.screens files
+	$(RUN) pytest -q -n auto -m screen --rewrite-screens $$(grep -rlF --include='test_*.py' ' screen(' tests | sort)
 
 NEWEST := .venv/newest
 NEWEST_PYTHON ?= python3.15

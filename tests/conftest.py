@@ -24,6 +24,8 @@ LONG_SECONDS = read_table()
 USUAL_CASE_S = 0.03
 USUAL_LONG_CASE_S = 1.0
 
+pytest_plugins = ["tests.screens"]
+
 # `make verify-full` runs the same checks. `make test-changed` names its files, so it does collect these.
 collect_ignore = ["shipped"]
 
