@@ -48,7 +48,7 @@ runs:
   using: composite
   steps:
     - id: python
-      uses: actions/setup-python@v6
+      uses: actions/setup-python@v7
       with:
         python-version: ${{ inputs.python-version }}
         update-environment: false
@@ -83,7 +83,7 @@ runs:
 
     # A virtual environment and cached machine code are valid at one path, so this path is the same in every job.
     - id: environment
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@v6
       with:
         path: ${{ runner.temp }}/kubeproof
         key: kubeproof-environment-${{ runner.os }}-${{ runner.arch }}-${{ steps.prepare.outputs.digest }}
@@ -158,7 +158,7 @@ runs:
         END
 
     - if: steps.environment.outputs.cache-hit != 'true'
-      uses: actions/cache/save@v5
+      uses: actions/cache/save@v6
       with:
         path: ${{ runner.temp }}/kubeproof
         key: ${{ steps.environment.outputs.cache-primary-key }}
@@ -166,7 +166,7 @@ runs:
     # This folder also has the downloaded charts and bases.
     # An entry of GitHub's cache never changes, so each run restores the latest one and saves its own.
     - id: restore
-      uses: actions/cache/restore@v5
+      uses: actions/cache/restore@v6
       with:
         path: ${{ steps.install.outputs.cache }}
         key: kubeproof-${{ runner.os }}-${{ runner.arch }}-${{ github.job }}-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -280,7 +280,7 @@ runs:
 
     # actions/cache would save only after a success, but a run that was interrupted has the most to keep.
     - if: always() && steps.restore.outcome == 'success'
-      uses: actions/cache/save@v5
+      uses: actions/cache/save@v6
       with:
         path: ${{ steps.install.outputs.cache }}
         key: ${{ steps.restore.outputs.cache-primary-key }}
@@ -311,7 +311,7 @@ runs:
         fi
 
     - if: always() && steps.artifact.outcome == 'success'
-      uses: actions/upload-artifact@v6
+      uses: actions/upload-artifact@v7
       with:
         name: ${{ inputs.artifact }}
         path: ${{ steps.artifact.outputs.folder }}

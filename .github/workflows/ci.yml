@@ -22,7 +22,7 @@ jobs:
       matrix:
         target: [test, pytest-long, check, verify-full, test-ray, test-electors, test-newest, test-site]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup

@@ -4,12 +4,12 @@ description: Install the compilers and programs that the targets of the Makefile
 runs:
   using: composite
   steps:
-    - uses: actions/setup-python@v6
+    - uses: actions/setup-python@v7
       with:
         python-version-file: .python-version
         cache: pip
 
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with:
         go-version-file: conformance/nodes/etcd_raft_go/go.mod
         cache-dependency-path: "**/go.sum"
@@ -21,7 +21,7 @@ runs:
         rustup toolchain install --profile minimal --no-self-update "$version"
         rustup default "$version"
 
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
 
