@@ -1,6 +1,11 @@
 # Every target that needs the virtual environment makes it; a second call costs nothing.
 .DEFAULT_GOAL := help
-PYTHON ?= python3
+IS_SUPPORTED := -c 'import sys; sys.exit(sys.version_info < (3, 14))' 2> /dev/null
+PYTHON ?= $(shell for python in python3 python3.14 python3.15; do $$python $(IS_SUPPORTED) && break; done; echo $$python)
+REQUIRE_PYTHON = $(PYTHON) $(IS_SUPPORTED) || { \
+	echo 'kubeproof needs Python 3.14 or 3.15, and $(if $(filter file,$(origin PYTHON)),the PATH has neither,$(PYTHON) is neither).'; \
+	echo 'Install one, for example with `uv python install 3.14` or from python.org, or name one with `make PYTHON=/path/to/python`.'; \
+	exit 1; } >&2
 # Programs are run as modules: the first line of a script names the checkout that it was installed for, not a copy of it.
 RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
@@ -17,35 +22,38 @@ setup: .venv/ready .ns/kubeproof  ## make .venv from the pinned requirements
 .ns/kubeproof:
 	mkdir -p .ns && ln -sfn .. $@
 
-# A copied environment imports the checkout that it was made for, so it is made anew.
-ifneq ($(shell cat .venv/ready 2> /dev/null),$(CURDIR))
-.PHONY: .venv/ready
+# An environment is made anew if it was copied from another checkout, or if its Python is too old, removed, or upgraded so that it
+# no longer finds the packages.
+HAS_PACKAGES := -c 'import site, os; os.stat(site.getsitepackages()[0])'
+IS_COPY := grep -sqvxF '$(CURDIR)' .venv/program .venv/ready
+ifneq ($(shell .venv/bin/python $(IS_SUPPORTED) && .venv/bin/python $(HAS_PACKAGES) 2> /dev/null && ! $(IS_COPY) && echo usable),usable)
+.PHONY: .venv/pyvenv.cfg
 endif
-ifneq ($(shell cat .venv/program 2> /dev/null),$(CURDIR))
-.PHONY: .venv/program
-endif
+
+.venv/pyvenv.cfg:
+	@$(REQUIRE_PYTHON)
+	rm -rf .venv
+	$(PYTHON) -m venv --without-pip .venv
 
 # The files of requirements are complete, so pip has nothing to resolve.
 INSTALL_PINNED := --disable-pip-version-check install -q --no-compile --no-deps --require-hashes
 
-# Usage: $(call install,PYTHON,FOLDER,REQUIREMENTS)
-# An environment gets a pip of its own, which takes several seconds, only if its Python has none to lend.
+# Usage: $(call install,FOLDER,REQUIREMENTS)
+# It takes several seconds to give an environment a pip of its own, so it borrows that of its Python if there is one.
 define install
-	$(1) -m venv --without-pip $(2)
-	if $(1) -c 'import pip' 2> /dev/null; \
-	then $(1) -m pip --python $(2)/bin/python $(INSTALL_PINNED) -r $(3); \
-	else $(1) -m venv $(2) && $(2)/bin/python -m pip $(INSTALL_PINNED) -r $(3); fi
-	$(2)/bin/python -P tools/link_checkout.py
+	python=$$(realpath $(1)/bin/python); \
+	if "$$python" -c 'import pip' 2> /dev/null; \
+	then "$$python" -m pip --python $(1)/bin/python $(INSTALL_PINNED) -r $(2); \
+	else "$$python" -m venv $(1) && $(1)/bin/python -m pip $(INSTALL_PINNED) -r $(2); fi
+	$(1)/bin/python -P tools/link_checkout.py
 endef
 
-.venv/program: tools/locks/program.txt pyproject.toml tools/link_checkout.py
-	$(call install,$(PYTHON),.venv,$<)
+.venv/program: tools/locks/program.txt pyproject.toml tools/link_checkout.py .venv/pyvenv.cfg
+	$(call install,.venv,$<)
 	echo '$(CURDIR)' > $@
 
-.venv/ready: requirements.txt pyproject.toml setup.py
-	$(PYTHON) -m venv .venv
-	$(RUN) pip $(INSTALL_PINNED) -r requirements.txt
-	$(RUN) pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
+.venv/ready: requirements.txt pyproject.toml tools/link_checkout.py .venv/pyvenv.cfg
+	$(call install,.venv,$<)
 	echo '$(CURDIR)' > $@
 
 # The main job installs only what the program needs. An environment that has the rest, too, is kept up to date as a whole.
@@ -117,6 +125,7 @@ test-slow: compiled adapters  ## run more cases, and the tests that are too cost
 	$(PYTEST) -n auto -m slow --shard=$(SHARD)
 
 test-wheel:  ## build the wheel of the last commit, install it in an empty environment, and try it
+	@$(REQUIRE_PYTHON)
 	PYTHON='$(PYTHON)' .ci/wheel
 
 # Only files that have the marker are collected: others take time to import, or need the extras.
@@ -133,10 +142,11 @@ NEWEST_PYTHON ?= python3.15
 
 test-newest: setup  ## run the quick tests on the newest supported Python (NEWEST_PYTHON=path)
 	rm -rf $(NEWEST)
-	$(call install,$(NEWEST_PYTHON),$(NEWEST),requirements.txt)
+	$(NEWEST_PYTHON) -m venv --without-pip $(NEWEST)
+	$(call install,$(NEWEST),requirements.txt)
 	$(NEWEST)/bin/python -m pytest -q $(FAST)
 
-.venv/ray .venv/electors .venv/site: .venv/%: tools/locks/%.txt | setup
+.venv/ray .venv/electors .venv/site: .venv/%: tools/locks/%.txt .venv/pyvenv.cfg | setup
 	rm -rf $@
 	$(RUN) pip $(INSTALL_PINNED) --target $@ -r $<
 
@@ -181,14 +191,15 @@ corpus: setup  ## generate the cases of a family, record them on the real progra
 plan-choice: setup  ## choose the default plans of `kubeproof conform` anew, by what they cover of the reference and the rules
 	$(RUN) benchmarks.plan_choice
 
-LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version $(shell cat .python-version)
+LOCK := uv pip compile -q $(if $(UPGRADE),--upgrade) --universal --generate-hashes --no-annotate --no-header --python-version $(shell cat .python-version)
 
-lock:  ## pin requirements anew (needs uv)
+lock:  ## pin requirements anew (needs uv; UPGRADE=1 takes the latest releases)
 	$(LOCK) --group dev pyproject.toml -o requirements.txt
 	$(LOCK) pyproject.toml -c requirements.txt -o tools/locks/program.txt
 	sed -n 's/^scale = \["\(.*\)"\]/\1/p' pyproject.toml | $(LOCK) -c requirements.txt - -o tools/locks/ray.txt
+	sed -n 's/^requires = \["\(.*\)"\]/\1/p' pyproject.toml | tr -s '", ' '\n' | $(LOCK) -c requirements.txt - -o tools/locks/build.txt
 	$(LOCK) --group electors -c requirements.txt -o tools/locks/electors.txt
 	$(LOCK) --group site -c requirements.txt -o tools/locks/site.txt
 
 clean:  ## remove what the other targets made
-	rm -rf .venv .ns .mypy_cache .pytest_cache .ruff_cache .hypothesis build *.egg-info
+	rm -rf .venv .ns .mypy_cache .pytest_cache .ruff_cache .hypothesis build

@@ -1,6 +1,7 @@
-"""Makes this checkout the package `kubeproof` of the virtual environment that runs this file, as `pip install -e .` does.
+"""Makes this checkout the package `kubeproof` of the virtual environment that runs this file, so that edits take effect.
 
-That needs setuptools and takes several seconds, which `make verify` saves. pip can uninstall or replace the result.
+It takes the place of `pip install -e .`, which hatchling refuses for a package that is the checkout. pip can uninstall or replace
+the result.
 """
 
 import csv
@@ -10,7 +11,9 @@ import shutil
 import sys
 import sysconfig
 import tomllib
+from importlib.metadata import distributions
 from pathlib import Path
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[1]
 # The checkout may have any name, so no folder on `sys.path` would do.
@@ -36,6 +39,33 @@ exec {python} -P -c 'import sys; sys.argv[0] = "kubeproof"; from {module} import
 """
 
 
+def uninstall(packages: Path) -> None:
+    """Remove any kubeproof from an environment. Python would prefer an installed copy to the checkout."""
+    for installed in distributions(name="kubeproof", path=[str(packages)]):
+        for file in installed.files or ():
+            Path(file.locate()).unlink(missing_ok=True)
+    for folder in (*packages.glob("kubeproof"), *packages.glob("kubeproof-*.dist-info")):
+        shutil.rmtree(folder)
+
+
+def format_metadata(project: dict[str, Any]) -> str:
+    """Return the file in which pip finds the version, the dependencies and the extras."""
+    lines = ["Metadata-Version: 2.1", "Name: kubeproof", f"Version: {project['version']}"]
+    lines += [f"Requires-Dist: {requirement}" for requirement in project["dependencies"]]
+    for extra, requirements in project["optional-dependencies"].items():
+        lines.append(f"Provides-Extra: {extra}")
+        lines += [f"Requires-Dist: {requirement}; extra == '{extra}'" for requirement in requirements]
+    return "\n".join(lines) + "\n"
+
+
+def format_entry_points(project: dict[str, Any]) -> str:
+    """Return the file in which pytest finds the plugin."""
+    lines = []
+    for group, entries in {"console_scripts": project["scripts"], **project["entry-points"]}.items():
+        lines += [f"[{group}]", *(f"{name} = {target}" for name, target in entries.items())]
+    return "\n".join(lines) + "\n"
+
+
 def main() -> None:
     """Write the finder, the command and the metadata."""
     if sys.prefix == sys.base_prefix:
@@ -49,10 +79,10 @@ def main() -> None:
         packages / "_kubeproof_checkout.py": FINDER.format(start=str(ROOT / "__init__.py")),
         packages / "_kubeproof_checkout.pth": "import _kubeproof_checkout\n",
         script: SCRIPT.format(python=shlex.quote(sys.executable), module=module, function=function),
-        metadata / "METADATA": f"Metadata-Version: 2.1\nName: kubeproof\nVersion: {project['version']}\n",
+        metadata / "METADATA": format_metadata(project),
+        metadata / "entry_points.txt": format_entry_points(project),
     }
-    for old in packages.glob("kubeproof-*.dist-info"):
-        shutil.rmtree(old)
+    uninstall(packages)
     metadata.mkdir()
     for path, text in files.items():
         path.write_text(text, "utf-8")

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 ROOT = Path(__file__).parents[2]
 PATTERNS = ("docs/**/*.md", "findings/*.md", "CHANGELOG.md", "RELEASING.md")
-"""setup.py installs the same files."""
+"""pyproject.toml puts the same files into the wheel."""
 BLOCK_OR_HEADING = re.compile(r"\n(?:```(?s:.*?)\n```|(#+) (.*))")
 LINK = re.compile(r"\[([^\[\]]*)\]\(([^ )]+)\)")
 
