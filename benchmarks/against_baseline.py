@@ -2,9 +2,12 @@
 
     python -m benchmarks.against_baseline COMMIT [CASE...] [--inputs FOLDER]
 
-A case is the name of one of the usual cases, or the arguments of kubeproof as one word, such as "check audit.log --jobs 1".
+With `none` as the COMMIT, it measures only this checkout.
+
+A case is a name from the tables of this program, or the arguments of kubeproof as one word, such as "check audit.log".
 It can also be another benchmark, such as "benchmarks.log_growth". Its whole cost is then compared, and its output is dropped.
 The case "searches" stands for those of `failover --search`. An old commit can take minutes and gigabytes for each.
+Likewise, "workloads", "dumps" and "designs" each stand for a table.
 
 The commit is unpacked in a temporary folder, and uses this environment's dependencies. Both versions run at the same time
 and on one processor, so that a machine whose speed varies affects them equally. Each runs in its own copy of the inputs.
@@ -18,6 +21,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory, mkdtemp
@@ -54,6 +58,7 @@ ROLLOUT = (
 )
 SEARCHES = {
     "search of the example": f"{SEARCH} {EXAMPLES}/cluster.yaml",
+    "search of two": f"{SEARCH} {{root}}/benchmarks/searches/two.yaml --no-suggestions",
     "search of three": THREE,
     "rollout of four": f"{ROLLOUT} replicas=4",
     "rollout of five": f"{ROLLOUT} replicas=5",
@@ -66,6 +71,49 @@ INSTEAD = {"rollout of five": "rollout of four"}
 SMALL_SEARCH = f"{THREE} --set delays=0 replicas=1"
 """The round that compiles for a search."""
 VERDICTS = ("holds", "violated", "unknown")
+
+
+class Generated(NamedTuple):
+    """The arguments of inputs.py, and those with which kubeproof then reads its files."""
+
+    input: str
+    arguments: str = "verify --no-shipped --jobs 1"
+
+
+WORKLOADS = {
+    "scaled rollout": Generated("scaled-rollout 30"),
+    "share of 200": Generated("share 200"),
+    "status of 100": Generated("counter 100"),
+    "floor of 100": Generated("floor 100"),
+    "zones of 90": Generated("zones 90"),
+    "linked up to 30": Generated("linked 30"),
+    "Job of 120": Generated("job 120"),
+    "StatefulSet of 100": Generated("stateful-set 100"),
+}
+DRAIN = "manifests dump.json --jobs 1 --event drain"
+DUMPS = {
+    "mixed dump": Generated("mixed-dump 100 300", f"{DRAIN} --event zone_loss"),
+    **{f"dump of {nodes}": Generated(f"dump {nodes}", DRAIN) for nodes in (20, 200, 2000)},
+    **{f"blocked dump of {nodes}": Generated(f"blocked-dump {nodes}", DRAIN) for nodes in (20, 200, 2000)},
+}
+GENERATED = {
+    **WORKLOADS,
+    **DUMPS,
+    "pull request": Generated("pull-request 40", "verify --base HEAD --jobs 1"),
+    "history of etcd": Generated("history 1000000", "check report --jobs 1"),
+}
+DESIGNS = {
+    f"design {path.stem}": f"explore {{root}}/models/designs/{path.name} --jobs 1"
+    for path in sorted(ROOT.glob("models/designs/[a-z]*.py"))
+}
+ARGUMENTS = {
+    **USUAL_CASES,
+    **SEARCHES,
+    **DESIGNS,
+    **{name: case.arguments for name, case in GENERATED.items()},
+    "sweep": "explore sweep --jobs 1 --set workload=rollout moments=writes fault=crash",
+}
+GROUPS: dict[str, Iterable[str]] = {"searches": SEARCHES, "workloads": WORKLOADS, "dumps": DUMPS, "designs": DESIGNS}
 
 
 class Usage(NamedTuple):
@@ -97,7 +145,7 @@ def unpack_commit(commit: str, folder: Path) -> None:
 
 def start_case(case: str, version: Path, inputs: Path | None) -> subprocess.Popen[bytes]:
     """Start a case in the folder of a version. A package `kubeproof` in that folder precedes the installed one."""
-    words = [word.replace("{root}", str(ROOT)) for word in shlex.split((USUAL_CASES | SEARCHES).get(case, case))]
+    words = [word.replace("{root}", str(ROOT)) for word in shlex.split(ARGUMENTS.get(case, case))]
     is_benchmark = words[0].startswith("benchmarks.")
     directory = mkdtemp(dir=version)
     if inputs is not None:
@@ -110,8 +158,8 @@ def start_case(case: str, version: Path, inputs: Path | None) -> subprocess.Pope
 
 def measure_round(case: str, versions: list[Path], inputs: Path | None) -> list[Usage]:
     """Run a case in all versions concurrently. Exits unless they reach the same verdict."""
-    own, baseline = versions
-    processes = [start_case(case, own, inputs), start_case(INSTEAD.get(case, case), baseline, inputs)]
+    cases = case, INSTEAD.get(case, case)
+    processes = [start_case(name, version, inputs) for name, version in zip(cases, versions, strict=False)]
     usages = [wait_for_usage(process) for process in processes]
     codes = [usage.code for usage in usages]
     if case.startswith("benchmarks.") and any(codes):  # A traceback has the exit code 1, too.
@@ -124,23 +172,37 @@ def measure_round(case: str, versions: list[Path], inputs: Path | None) -> list[
 
 
 def describe_rounds(rounds: list[list[Usage]]) -> str:
-    """Return the figures of this checkout, and their ratios to those of the baseline."""
+    """Return the figures of this checkout, and their ratios to those of the baseline, if there is one."""
+    seconds = median(own.seconds for own, *_ in rounds)
+    megabytes = median(own.megabytes for own, *_ in rounds)
+    if len(rounds[0]) == 1:
+        return f"{seconds:.1f} s; {megabytes:.0f} MB"
     times = [own.seconds / baseline.seconds for own, baseline in rounds]
     memory = median(own.megabytes / baseline.megabytes for own, baseline in rounds)
-    seconds = median(own.seconds for own, _ in rounds)
-    megabytes = median(own.megabytes for own, _ in rounds)
     spread = f"{min(times):.2f} to {max(times):.2f}"
     return f"{seconds:.1f} s, {median(times):.2f} times the baseline ({spread}); {megabytes:.0f} MB, {memory:.2f} times"
 
 
+def generate_input(case: Generated, parent: Path) -> Path:
+    """Return a new folder with the input of a case. Another process writes it, so that the memory of this one stays small."""
+    folder = Path(mkdtemp(dir=parent))
+    command = [sys.executable, "-m", "benchmarks.inputs", *case.input.split()]
+    subprocess.run(command, cwd=folder, env=os.environ | {"PYTHONPATH": str(ROOT)}, check=True)
+    return folder
+
+
 def measure_case(case: str, versions: list[Path], inputs: Path | None, count: int) -> str:
     """Return the line of a case."""
+    if case in GENERATED:
+        inputs = generate_input(GENERATED[case], versions[0])
     measure_round(SMALL_SEARCH if case in SEARCHES else case, versions, inputs)
     rounds = [measure_round(case, versions, inputs) for _ in range(count)]
     line = f"{case}: {describe_rounds(rounds)}"
     if case in SEARCHES:
-        own, baseline = rounds[0]
-        line += f"; {VERDICTS[own.code]}, and the baseline's {INSTEAD.get(case, 'verdict')}: {VERDICTS[baseline.code]}"
+        own, *baselines = rounds[0]
+        line += f"; {VERDICTS[own.code]}"
+        for baseline in baselines:
+            line += f", and the baseline's {INSTEAD.get(case, 'verdict')}: {VERDICTS[baseline.code]}"
     return line
 
 
@@ -158,14 +220,16 @@ def main() -> None:
     with TemporaryDirectory() as folder:
         own = Path(folder, "own")
         own.mkdir()
-        baseline = Path(folder, "baseline")
-        try:
-            unpack_commit(arguments.commit, baseline)
-        except LookupError as error:
-            parser.error(str(error))
+        versions = [own]
+        if arguments.commit != "none":
+            versions.append(Path(folder, "baseline"))
+            try:
+                unpack_commit(arguments.commit, versions[1])
+            except LookupError as error:
+                parser.error(str(error))
         for given in arguments.cases:
-            for case in SEARCHES if given == "searches" else [given]:
-                print(measure_case(case, [own, baseline], arguments.inputs, arguments.rounds), flush=True)
+            for case in GROUPS.get(given, [given]):
+                print(measure_case(case, versions, arguments.inputs, arguments.rounds), flush=True)
 
 
 if __name__ == "__main__":

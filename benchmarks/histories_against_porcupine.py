@@ -24,8 +24,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from benchmarks.histories_speed import is_linearizable, read_history
 from benchmarks.provenance import print_provenance
+from kubeproof.conformance.histories.frontier import OutOfSteps, search
+from kubeproof.conformance.histories.history import History, partition_history
+from kubeproof.conformance.histories.judge import FIRST_STEPS
+from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.jepsen.entries import choose_model, pair_operations, read_edn_entries, read_log_entries
 
 MODULE = "github.com/anishathalye/porcupine@v1.3.1"
 ROUNDS = 10
@@ -59,6 +64,30 @@ WORKLOADS = (
         file="test_data/kv/{}.txt",
     ),
 )
+
+
+def read_history(path: Path) -> tuple[Model, History]:
+    """Return the history in a log of Jepsen or a file of EDN, with the model that fits it."""
+    read = read_log_entries if path.suffix == ".log" else read_edn_entries
+    entries = list(read(str(path), path.read_text()))
+    history = pair_operations(str(path), entries)
+    return choose_model(str(path), history, entries), history
+
+
+def is_linearizable(model: Model, history: History) -> bool:
+    """Search all parts, until one has no legal order."""
+    steps = FIRST_STEPS
+    parts = partition_history(history, model.partition)
+    while parts:
+        waiting = []
+        for part in parts:
+            try:
+                if search(model, part, Limits(), steps).stuck is not None:
+                    return False
+            except OutOfSteps:
+                waiting.append(part)
+        parts, steps = waiting, steps * 8
+    return True
 
 
 def download_module(folder: Path) -> Path:

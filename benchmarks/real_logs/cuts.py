@@ -3,8 +3,8 @@
 from collections.abc import Callable, Sequence
 from random import Random
 
-from benchmarks.mutated_writes import is_controller_write, lower_to_eks
 from kubeproof.impl.client.requests import Object
+from tests.conformance.systems.kubernetes.logs.mutated_writes import is_controller_write, lower_to_eks
 
 Log = Sequence[Object]
 

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
 
-from benchmarks.mutated_writes import explain_only
 from benchmarks.wrong_writes.cases import UNEDITED, Case, Trial
 from kubeproof.conformance.check import check_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.verdict import Verdict
+from tests.conformance.systems.kubernetes.logs.mutated_writes import explain_only
 
 ALONE = "without a snapshot"
 WITH_SNAPSHOT = "with a snapshot"

@@ -117,7 +117,7 @@ def make_check_watches(*_):
 @declare
 def make_check_audit_log(folder, _):
     """No rule finds the wrong image of a pod, so this violation depends on the reference."""
-    from benchmarks.explain_speed import write_log
+    from tests.conformance.systems.kubernetes.logs.audited import write_log
     from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record
 
     events = record()

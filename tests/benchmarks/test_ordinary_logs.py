@@ -6,14 +6,13 @@ import re
 
 import pytest
 
-from benchmarks.explain_speed import AuditedCluster, write_log
 from benchmarks.ordinary_logs.__main__ import main
 from benchmarks.ordinary_logs.applications import load_applications
 from benchmarks.real_logs.recording import SNAPSHOTS, SUMMARY, require_releases
-from benchmarks.snapshot_speed import list_objects
 from benchmarks.wrong_writes.mutations import ACCOUNT, list_mutants
 from kubeproof.conformance.conform.generated.grammar import build_strategy
 from kubeproof.conformance.run.results.result import InvalidInput
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, list_objects, write_log
 
 
 @pytest.fixture

@@ -4,11 +4,10 @@ import json
 from pathlib import Path
 from random import Random
 
-from benchmarks.explain_speed import AuditedCluster, write_log
-from benchmarks.snapshot_speed import list_objects
 from benchmarks.wrong_writes.cases import Trial
 from benchmarks.wrong_writes.mutations import ACCOUNT
 from benchmarks.wrong_writes.scoring import check_case
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, list_objects, write_log
 
 
 def test_only_the_edited_line_counts_as_found(tmp_path):

@@ -145,8 +145,8 @@ def write_watches(markers):
 
 @declare
 def write_unexplained_write(markers):
-    from benchmarks.explain_speed import AuditedCluster, build_template, write_log
     from kubeproof.impl.client.requests import DEPLOYMENTS
+    from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, build_template, write_log
 
     template = put(build_template("web", ""), ("spec", "containers"), [markers.draw_container()])
     cluster = AuditedCluster()

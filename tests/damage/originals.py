@@ -12,7 +12,6 @@ from typing import NamedTuple
 
 import yaml
 
-from benchmarks.explain_speed import AuditedCluster
 from kubeproof.conformance.operators.harness.control_plane.cluster import Cluster
 from kubeproof.conformance.operators.harness.control_plane.preparation import prepare
 from kubeproof.conformance.operators.harness.control_plane.steps import NotPossible, list_requests
@@ -20,6 +19,7 @@ from kubeproof.conformance.operators.plan import read_plan
 from tests.commands import ROOT
 from tests.conformance.outages import files as planes
 from tests.conformance.outages.inputs.test_readers import dump
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster
 from tests.damage.mutations import Syntax
 from tests.impl.apiserver.client import Client
 

@@ -12,7 +12,6 @@ from pathlib import Path
 import pytest
 
 import kubeproof
-from benchmarks import trace_validation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.run.results.result import InvalidInput
@@ -21,7 +20,7 @@ from kubeproof.conformance.validation.formats.ndjson import read_ndjson
 from kubeproof.conformance.validation.search import deciding
 from kubeproof.models.logic.z3_terms import count_units
 from tests import commands
-from tests.conformance.validation import specs
+from tests.conformance.validation import growing, specs
 from tests.recorded import TESTDATA
 
 SPECS = Path(specs.__file__)
@@ -168,7 +167,7 @@ def test_an_open_constant_has_one_value_throughout():
 
 
 def test_a_default_follows_each_value_that_is_tried_for_its_constant():
-    store = trace_validation.declare_store()
+    store = growing.declare_store()
     lines = [{"sorts": {"value": ["a", "b"], "key": ["other"]}}]
     for name in ("first", "second"):
         lines += [{"action": "start", "args": {"t": name}}, {"action": "put", "args": {"t": name, "k": name, "v": "c"}}]
@@ -181,7 +180,7 @@ def test_a_default_follows_each_value_that_is_tried_for_its_constant():
 def test_earlier_choices_that_cannot_help_are_not_all_tried():
     lines = [{"sorts": {"value": ["nothing", "a", "b"], "key": MANY}}, {"action": "start", "args": {"t": "t"}}]
     lines += [{"action": "put", "args": {"t": "t", "k": key}} for key in MANY]
-    _, message, _ = check(trace_validation.declare_store(), [*lines, {"action": "start", "args": {"t": "t"}}])
+    _, message, _ = check(growing.declare_store(), [*lines, {"action": "start", "args": {"t": "t"}}])
     assert message.startswith("line 27: start(t=t): guard is_new is false")
 
 
@@ -206,7 +205,7 @@ def test_the_closest_enabled_step_is_named_beside_a_forbidden_one():
     lines = [{"action": "start", "args": {"t": "t"}}, {"action": "put", "args": {"t": "t", "k": "k", "v": "v"}}]
     lines += [{"action": "start", "args": {"t": "u"}}, {"action": "put", "args": {"t": "u", "k": "k", "v": "w"}}]
     lines += [{"action": "commit", "args": {"t": "u"}}, {"state": {"running": [], "current": {"k": "v"}}}]
-    _, message, _ = check(trace_validation.declare_store(), [{"sorts": {"value": ["nothing"]}}, *lines])
+    _, message, _ = check(growing.declare_store(), [{"sorts": {"value": ["nothing"]}}, *lines])
     assert re.search(r"closest is commit\(t=t\): guard is_first .*; of the enabled steps, abort\(t=t\): current\(k\)", message)
 
 
@@ -317,8 +316,8 @@ def count_lines_run(spec, lines):
 
 @pytest.mark.parametrize("name", ["store", "log"])
 def test_work_is_linear_when_sorts_grow(name):
-    spec = getattr(trace_validation, f"declare_{name}")()
-    lines = [*islice(trace_validation.run_store(grows=True) if name == "store" else trace_validation.run_log(), 900)]
+    spec = getattr(growing, f"declare_{name}")()
+    lines = [*islice(growing.run_store() if name == "store" else growing.run_log(), 900)]
     short, middle, long = (count_lines_run(spec, lines[:length]) for length in (300, 600, 900))
     assert long - middle < 1.25 * (middle - short)
 

@@ -5,12 +5,12 @@ from functools import partial
 from pathlib import Path
 
 import kubeproof
-from benchmarks.explain_speed import write_log
 from tests.conformance.conform.cluster.checker.test_whole_cluster import record_rollout, select
 from tests.conformance.designs.checker import audit_logs
 from tests.conformance.designs.checker.test_hazards import pause_and_start
 from tests.conformance.proofs.test_design_hazards import BACKUPS
 from tests.conformance.systems.kubernetes.logs import test_other_schedulers as schedulers
+from tests.conformance.systems.kubernetes.logs.audited import write_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record
 from tests.conformance.systems.kubernetes.logs.test_kinship import FIRST, make_etcd_log, make_facts
 from tests.conformance.systems.raft.facts import test_facts as facts

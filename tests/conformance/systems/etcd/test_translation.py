@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.etcd_edits import judge_edits
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -14,6 +13,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.translation.locks import find_handovers
 from tests.commands import run
+from tests.conformance.systems.etcd.edits import judge_edits
 from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 from tests.timing import count_lines, expire_after
 

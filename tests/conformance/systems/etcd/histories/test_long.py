@@ -8,7 +8,6 @@ from typing import Any
 import msgspec
 import pytest
 
-from benchmarks.etcd_report import write_report
 from kubeproof.conformance.run.disk.compiling import Compiler
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import decide
@@ -19,6 +18,7 @@ from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.long import UNCACHED_FACTOR, check_long_report
 from kubeproof.conformance.systems.etcd.histories.report import read_report
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
+from tests.conformance.systems.etcd.histories.long_reports import MISTAKES, write_report
 from tests.conformance.systems.etcd.histories.random_etcd import changed, changed_watch, watch, watched_history
 
 # The checker of long reports takes half a minute to compile, which one worker should do.
@@ -75,6 +75,14 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
         is_simple = len({each.revision for each in events}) == len(events)
         found = check_long_report(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
         assert not is_simple or (found is not None and set(decide(found.account).properties.values()) == {Verdict.HOLDS}), seed
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_each_mistake_in_a_long_report_is_found(tmp_path: Path, mistake: str) -> None:
+    write_report(tmp_path, 3_000, mistake=mistake, at=1_000)
+    found = check_long_report(tmp_path, Limits(), 0)
+    assert found is not None
+    assert found.violations
 
 
 def test_an_excerpt_does_not_decide_what_is_accepted(tmp_path: Path) -> None:

@@ -2,10 +2,10 @@
 
 import pytest
 
-from benchmarks.explain_speed import AuditedCluster, build_template
 from kubeproof.conformance.systems.kubernetes.write_validation import engine
 from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, REPLICA_SETS, REPLICATION_CONTROLLERS, SERVICES, create, merge
 from kubeproof.impl.client.times import micro_timestamp
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.logs.test_webhooks import check
 
 MANAGER = "kube-controller-manager"

@@ -6,7 +6,6 @@ from datetime import datetime, timedelta
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -23,6 +22,7 @@ from kubeproof.impl.cloud.resources import Address, Instance, Resources
 from kubeproof.impl.cloud.routes import CREATED
 from kubeproof.impl.cloud.taints import SHUTDOWN_TAINT, UNINITIALIZED
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, write_log
 from tests.recorded import TESTDATA
 from tests.sampling import sample, sample_first
 

@@ -6,8 +6,6 @@ from functools import partial
 import pytest
 
 import kubeproof
-from benchmarks import explain_speed
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -18,6 +16,8 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, ENDPOINTS, SERVICES, STA
 from kubeproof.impl.client.requests import create as post
 from kubeproof.impl.controllers import DEFAULT, controllers
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs import audited
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template, write_log
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_gaps import create, decide, start
@@ -39,7 +39,7 @@ def test_a_slice_is_full_only_at_the_largest_size_in_the_log(monkeypatch):
     usual = AuditedCluster()
     usual.run_for(100)
     deploy(usual, "wide", 3)
-    monkeypatch.setattr(explain_speed, "controllers", partial(controllers, DEFAULT._replace(max_endpoints_per_slice=2)))
+    monkeypatch.setattr(audited, "controllers", partial(controllers, DEFAULT._replace(max_endpoints_per_slice=2)))
     cluster = AuditedCluster()
     deploy(cluster, "web", 3)
     assert len(select(cluster.events, "create", "endpointslices")) == 2

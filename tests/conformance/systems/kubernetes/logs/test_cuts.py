@@ -8,9 +8,9 @@ from random import Random
 
 import pytest
 
-from benchmarks.mutated_writes import check_log, is_controller_write
 from benchmarks.real_logs.cuts import POLICIES, draw_cut
 from kubeproof.impl.client.times import micro_timestamp
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log, is_controller_write
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record, select
 from tests.recorded import TESTDATA
 

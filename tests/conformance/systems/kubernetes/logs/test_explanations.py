@@ -8,8 +8,6 @@ from importlib.resources import files
 import msgspec
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
-from benchmarks.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.details.check import FieldDifference
@@ -36,6 +34,8 @@ from kubeproof.impl.client.requests import (
 )
 from tests.commands import run
 from tests.conformance.check.screens import format_result
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template, write_log
+from tests.conformance.systems.kubernetes.logs.mutated_writes import FLAGGED, Mutator, check_batch, check_log, list_outcomes
 from tests.conformance.systems.kubernetes.logs.test_kinship import make_etcd_log
 from tests.recorded import TESTDATA
 

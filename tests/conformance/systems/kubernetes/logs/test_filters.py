@@ -5,9 +5,9 @@ from functools import cache
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
-from benchmarks.mutated_writes import check_log
 from kubeproof.impl.client.requests import DEPLOYMENTS, LEASES, NODES, SERVICES, create, merge
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_transcript, take_snapshot
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check

@@ -4,7 +4,6 @@ from importlib import import_module
 
 import pytest
 
-from benchmarks.explain_speed import write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli import main
 from kubeproof.conformance.run.limits import Limits
@@ -14,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history import writes
 from kubeproof.conformance.systems.kubernetes.objects.validity import find_stored_problem
 from kubeproof.conformance.systems.kubernetes.rules import replicas
 from kubeproof.conformance.systems.kubernetes.write_validation import versions
+from tests.conformance.systems.kubernetes.logs.audited import write_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, plant_image, record, select
 from tests.internal_errors import PLANTED
 

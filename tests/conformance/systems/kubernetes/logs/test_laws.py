@@ -6,7 +6,6 @@ from random import Random
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.format import Recording
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
@@ -25,6 +24,7 @@ from kubeproof.impl.client.requests import (
     create,
     delete_by_name,
 )
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.shippers import CLOUDS, LOSSES, MASKS, drop, get_resource, get_user
 from tests.conformance.systems.kubernetes.logs.test_explanations import select

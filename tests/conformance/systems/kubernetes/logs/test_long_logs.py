@@ -7,7 +7,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template, write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading import ndjson
@@ -32,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.write_validation import explainer
 from kubeproof.impl.client.requests import NAMESPACES, REPLICA_SETS, merge
 from tests.commands import run
 from tests.conformance.systems.kubernetes.logs import cluster_logs
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template, write_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import record, select, syncs  # noqa: F401
 from tests.conformance.systems.kubernetes.logs.test_parallel import adopted, check_both_ways  # noqa: F401
 

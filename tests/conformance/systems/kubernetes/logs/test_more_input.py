@@ -6,8 +6,6 @@ from random import Random
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
-from benchmarks.mutated_writes import check_log
 from kubeproof.impl.client.requests import (
     DAEMON_SETS,
     DEPLOYMENTS,
@@ -19,6 +17,8 @@ from kubeproof.impl.client.requests import (
     create,
     delete_by_name,
 )
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_json, as_transcript, take_snapshot
 

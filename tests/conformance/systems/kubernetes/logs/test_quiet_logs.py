@@ -4,7 +4,6 @@ import json
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
 from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import (
@@ -23,6 +22,7 @@ from kubeproof.impl.client.requests import (
 )
 from kubeproof.impl.controllers.pods import pod_of
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.logs.shippers import CLOUDS
 from tests.conformance.systems.kubernetes.logs.test_laws import check, describe
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_json, as_transcript, take_snapshot

@@ -2,12 +2,12 @@
 
 import pytest
 
-from benchmarks.explain_speed import write_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import identify_product
 from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_ACCOUNTS
+from tests.conformance.systems.kubernetes.logs.audited import write_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record
 
 K3S = "k3s/v1.34.3+k3s1 (linux/amd64) kubernetes/df11db1"

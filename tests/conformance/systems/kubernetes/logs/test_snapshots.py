@@ -11,9 +11,6 @@ import pytest
 import yaml
 
 import kubeproof
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, write_log
-from benchmarks.mutated_writes import check_log
-from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.check.grouping import group_paths
 from kubeproof.conformance.run.limits import Limits
@@ -38,6 +35,8 @@ from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.kinds import BY_NAME
 from tests.commands import run
 from tests.conformance.check.screens import diagnose
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, list_objects, write_log
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from benchmarks.mutated_writes import BODIES, check_log
+from tests.conformance.systems.kubernetes.logs.mutated_writes import BODIES, check_log
 from tests.conformance.systems.kubernetes.logs.test_cuts import load_released
 
 

@@ -8,8 +8,6 @@ from random import Random
 
 import pytest
 
-from benchmarks.explain_speed import AuditedCluster, build_template
-from benchmarks.mutated_writes import check_log
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.run.limits import Limits
@@ -31,6 +29,8 @@ from kubeproof.impl.client.requests import (
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.controllers.job_indexes import parse_indexes
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, build_template
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log
 from tests.conformance.systems.kubernetes.logs.test_explanations import ID, list_statuses, record, select
 from tests.recorded import TESTDATA
 

@@ -8,8 +8,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.explain_speed import AuditedCluster, build_template
-from benchmarks.mutated_writes import check_log
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status
@@ -30,6 +28,8 @@ from kubeproof.impl.client.requests import (
     merge,
 )
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, build_template
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log
 from tests.conformance.systems.kubernetes.logs.test_cuts import load
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check, record_running

@@ -8,7 +8,6 @@ import re
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
 from kubeproof.conformance.systems.kubernetes.write_validation.fields import metadata
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store
 from kubeproof.impl.apiserver.messages import Request
@@ -22,6 +21,7 @@ from kubeproof.impl.client.requests import (
     SERVICES,
     STATEFUL_SETS,
 )
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check
 from tests.conformance.systems.kubernetes.write_validation.test_fields import CLAIM, prove  # noqa: F401
 

@@ -2,13 +2,13 @@
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster, build_template
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store
 from kubeproof.conformance.systems.kubernetes.write_validation.subjects.periodic import CRON_JOB
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import CRON_JOBS, DAEMON_SETS, JOBS, PODS, SERVICES, STATEFUL_SETS, get, patch_by_name
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check
 
 

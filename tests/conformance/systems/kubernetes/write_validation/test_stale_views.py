@@ -1,6 +1,5 @@
 """Caches that are far behind explain a write, but no cache explains one that takes too many pods."""
 
-from benchmarks.explain_speed import AuditedCluster, build_template
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Settings
@@ -9,6 +8,7 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, PERSISTENT_VOLUME_CLAIMS
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, key_of
 from kubeproof.impl.release import Release
+from tests.conformance.systems.kubernetes.logs.audited import AuditedCluster, build_template
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check
 from tests.conformance.systems.kubernetes.write_validation.test_scheduler import Log

@@ -7,9 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.explain_speed import NAMESPACE, AuditedCluster
-from benchmarks.mutated_writes import check_log, list_outcomes
-from benchmarks.snapshot_speed import list_objects
 from kubeproof.conformance.systems.kubernetes.objects.edges import Edges
 from kubeproof.conformance.systems.kubernetes.objects.partial import DELETION, PHASE
 from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Status
@@ -30,6 +27,8 @@ from kubeproof.impl.client.requests import (
 )
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key
+from tests.conformance.systems.kubernetes.logs.audited import NAMESPACE, AuditedCluster, list_objects
+from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log, list_outcomes
 from tests.conformance.systems.kubernetes.logs.test_cuts import load
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.write_validation.test_dependence import check, record_running

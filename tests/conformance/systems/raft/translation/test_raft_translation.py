@@ -1,6 +1,8 @@
 """`check --spec raft` on traces of etcd-io/raft and on Runs: right ones hold, and the guards reject wrong ones at their line."""
 
+import gzip
 import json
+from collections import defaultdict
 from copy import deepcopy
 from functools import cache
 from pathlib import Path
@@ -19,6 +21,7 @@ from tests.recorded import TESTDATA, find_recording, read_expected, skip_without
 
 SHIPPED = Path(__file__).parents[5] / "traces"
 RECORDED = TESTDATA / "etcd-raft" / "traces"
+CUT_LINES = 1200
 
 
 def check(*paths):
@@ -222,11 +225,24 @@ def test_recordings(row):
         assert result.details["line"] >= int(first_line)
 
 
-def test_files_that_start_at_different_times(tmp_path):
-    from benchmarks.real_traces.raft_variants import make_right
-    from benchmarks.real_traces.variants import read_records
+def cut_trace(original, random):
+    """Return the files of a part of a trace: one that starts late, or one for each node, which may start at different times."""
+    kind = random.choice(("late start", "a file for each node", "a file for each node, with different starts"))
+    start = 0 if kind == "a file for each node" else random.randrange(max(len(original) - CUT_LINES, 200))
+    lines = original[start : start + CUT_LINES]
+    if kind == "late start":
+        return [lines]
+    nodes = defaultdict(list)
+    for line in lines:
+        nodes[json.loads(line)["event"]["nid"]].append(line)
+    return [own[random.randrange(len(own) // 4 + 1) if start else 0 :] for own in nodes.values()]
 
-    original = read_records(RECORDED / "c3-one-entry-pages-01.ndjson.gz")
+
+def test_files_that_start_at_different_times(tmp_path):
+    original = gzip.decompress((RECORDED / "c3-one-entry-pages-01.ndjson.gz").read_bytes()).splitlines(keepends=True)
     for seed in range(8):
-        result = check(*make_right(original, Random(seed)).save(tmp_path))
+        files = {tmp_path / f"{number}.ndjson": lines for number, lines in enumerate(cut_trace(original, Random(seed)), 1)}
+        for path, lines in files.items():
+            path.write_bytes(b"".join(lines))
+        result = check(*files)
         assert result.verdict is not Verdict.VIOLATED, result.message

@@ -1,23 +1,11 @@
-"""How long it takes to explain the writes of controllers, and how that grows with the number of workloads.
-
-The generated audit logs are those of the reference, with all workloads in one namespace. Arguments name real logs to measure
-instead.
-"""
+"""Audit logs and snapshots of the reference's controllers, with all workloads in one namespace."""
 
 import json
-import sys
-import tempfile
-import time
 from collections.abc import Iterable
 from pathlib import Path
-from unittest.mock import patch
 
-from kubeproof.conformance.check import check_file
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.systems.kubernetes.in_process.cluster import Cluster
 from kubeproof.conformance.systems.kubernetes.logs import explanations
-from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import decode_body
 from kubeproof.conformance.systems.kubernetes.write_validation.syncs import parse_path
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -26,6 +14,7 @@ from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import DEPLOYMENTS, NAMESPACES, NODES, PODS, SERVICES, Object, Resource
 from kubeproof.impl.client.times import micro_timestamp, timestamp
 from kubeproof.impl.controllers import controllers
+from kubeproof.impl.controllers.kinds import STORED
 from kubeproof.impl.release import Release
 
 NAMESPACE = "shop"
@@ -121,35 +110,13 @@ def write_log(path: Path, events: Iterable[Object]) -> str:
     return str(path)
 
 
-def measure(name: str, path: str) -> None:
-    """Print the processor time that explaining adds to the check of a log."""
-    with patch.object(AuditReader, "_keep_exchange", lambda *_: None):
-        check_file(path, None, Limits())  # This loads the modules.
-        start = time.process_time()
-        check_file(path, None, Limits())
-    middle = time.process_time()
-    counts = (check_file(path, None, Limits()).get_details(CheckDetails).writes or {}).values()
-    whole_s = time.process_time() - middle
-    rules_s = middle - start
-    explained = sum(count.explained for count in counts)
-    writes = explained + sum(count.unexplained + count.undecided for count in counts)
-    each_ms = 1000 * (whole_s - rules_s) / max(1, writes)
-    print(f"{name}: {explained:,} of {writes:,} writes explained, {each_ms:.2f} ms each; {whole_s / rules_s:.2f} times the rules")
-
-
-def main() -> None:
-    """Measure the given logs, or generated ones."""
-    for path in sys.argv[1:]:
-        measure(path, path)
-    if sys.argv[1:]:
-        return
-    cluster = AuditedCluster()
-    with tempfile.TemporaryDirectory() as folder:
-        for count in range(1, 161):
-            cluster.roll_out(f"web-{count}")
-            if count in (10, 40, 160):
-                measure(f"{count} workloads", write_log(Path(folder, "audit.log"), cluster.events))
-
-
-if __name__ == "__main__":
-    main()
+def list_objects(cluster: AuditedCluster) -> list[Object]:
+    """Return the items that `kubectl get` prints for all kinds."""
+    objects = []
+    for kind in STORED:
+        listed = cluster.send(requests.get(kind.resource.everywhere)).body
+        type_ = {"apiVersion": listed["apiVersion"], "kind": listed["kind"].removesuffix("List")}
+        for item in listed.get("items") or ():
+            metadata = {name: value for name, value in item["metadata"].items() if name != "managedFields"}
+            objects.append(type_ | item | {"metadata": metadata})
+    return objects

@@ -1,7 +1,4 @@
-"""How many wrong writes of controllers `kubeproof check` notices in a real audit log: mutated_writes LOG [COUNT [SEED]].
-
-It prints a table for the log's own levels and for those of EKS, with `--snapshot` also with that file. `--from-line` drops the
-start of the log.
+"""Plants wrong writes of controllers in an audit log, and finds what `kubeproof check` calls them.
 
 Each mutation alters a value that an accepted write has set, or aims a deletion at an object that stayed. It is flagged if the
 result names its line as a violation, as unconfirmed or as unexplained, and does not for the unedited log. To save time, mutations
@@ -10,9 +7,6 @@ in different namespaces share a log, in which only the mutated controllers of th
 Mutations know nothing of controllers, so a few are legal, as when two pods tie for deletion. An altered name refers to nothing.
 """
 
-import argparse
-import gc
-import json
 import random
 import re
 import sys
@@ -43,7 +37,6 @@ from kubeproof.conformance.systems.kubernetes.write_validation.explainer import 
 from kubeproof.conformance.systems.kubernetes.write_validation.omissions import Roster
 from kubeproof.conformance.systems.kubernetes.write_validation.store import Store
 from kubeproof.conformance.systems.kubernetes.write_validation.subject import Subject
-from kubeproof.conformance.workers.processes import map_in_order
 from kubeproof.impl.client.requests import Object
 
 Field = tuple[str | int, ...]
@@ -292,66 +285,3 @@ def check_batch(events: list[Object], batch: list[Mutation], is_eks: bool, snaps
         result = check_log([edits.get(position, event) for position, event in enumerate(events)], is_eks, snapshot)
     named = list_outcomes(result)
     return {mutation.position + 1: named.get(mutation.position + 1, "unnoticed") for mutation in batch}
-
-
-def measure(events: list[Object], batches: list[list[Mutation]], is_eks: bool, snapshot: Path | None) -> str:
-    """Print each mutation that is not violated, and return a row of the table."""
-    result = check_log(events, is_eks, snapshot)
-    unedited = list_outcomes(result)
-    totals: Counter[str] = Counter()
-    for batch in batches:
-        outcomes = check_batch(events, batch, is_eks, snapshot)
-        for mutation in batch:
-            line = mutation.position + 1
-            outcome = "flagged anyway" if unedited.get(line) in FLAGGED else outcomes[line]
-            totals[outcome] += 1
-            if outcome != "violated":
-                event = events[mutation.position]
-                print(f"  {outcome}: line {line}: {event['verb']} {event['requestURI']}: {mutation.what}", flush=True)
-    counts = (result.get_details(CheckDetails).writes or {}).values()
-    explained = sum(count.explained for count in counts)
-    unexplained = sum(count.unexplained for count in counts)
-    compared = explained + unexplained + sum(count.undecided for count in counts)
-    cells = (
-        "EKS" if is_eks else "as logged",
-        "with" if snapshot else "without",
-        format_share(totals["violated"], totals.total()),
-        format_share(totals["unconfirmed"] + totals["unexplained"], totals.total()),
-        format_share(explained, compared),
-        unexplained,
-        result.verdict,
-    )
-    return f"| {' | '.join(map(str, cells))} |"
-
-
-def format_share(part: int, whole: int) -> str:
-    """Return a count with its percentage."""
-    return f"{part:,} of {whole:,} ({100 * part / max(1, whole):.1f} %)"
-
-
-def main() -> None:
-    """Measure the same mutations at both policies, without and with the snapshot."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("log", type=Path, help="an audit log with the manual's policy, and some thirty busy namespaces")
-    parser.add_argument("count", type=int, nargs="?", default=200)
-    parser.add_argument("seed", type=int, nargs="?", default=1)
-    parser.add_argument("--snapshot", type=Path, help="a snapshot of the same cluster")
-    parser.add_argument("--from-line", type=int, default=1, help="the first line to keep")
-    parser.add_argument("--per-namespace", type=int, default=BATCHES, help="the most mutations in one; each costs a check")
-    parser.add_argument("--jobs", type=int, default=1, help="the rows to measure concurrently")
-    arguments = parser.parse_args()
-    events = [json.loads(line) for line in arguments.log.read_bytes().splitlines()[arguments.from_line - 1 :]]
-    batches = Mutator(events, arguments.seed).draw_batches(arguments.count, arguments.per_namespace)
-    gc.freeze()  # Each check would otherwise pay for a pass of the collector over the events.
-    snapshots = dict.fromkeys((None, arguments.snapshot))
-    cells = [(is_eks, snapshot) for snapshot in snapshots for is_eks in (False, True)]
-    results = map_in_order(lambda index: measure(events, batches, *cells[index]), range(len(cells)), arguments.jobs, lambda: None)
-    rows = [row for _, row in results]
-    print(
-        "| levels | snapshot | mutated writes `violated` | `unknown` | unedited writes explained | unexplained | unedited log |"
-    )
-    print("|---|---|---|---|---|---|---|", *rows, sep="\n")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,14 +1,10 @@
-"""How many random edits of etcd's responses the specifications `mvcc`, `watch` and `lease` reject.
+"""Random edits of etcd's responses, and the verdicts of `check` for them without and with `--spec all`.
 
-The beginning of each recording in traces/real/etcd, or of each Run or file of answers that is named, gets one edit at a time: a
-number, a flag or a text changes, or a field or an item of a list is dropped, repeated or swapped. An edit is wrong if `check`
-without `--spec` rejects it. Beginnings that do not hold for both are skipped.
+The beginning of a recording gets one edit at a time: a number, a flag or a text changes, or a field or an item of a list is
+dropped, repeated or swapped.
 """
 
 import json
-import sys
-import tempfile
-from collections import Counter
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from random import Random
@@ -19,11 +15,6 @@ from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.ndjson import read_text
 from kubeproof.conformance.run.results.verdict import Verdict
-
-SHIPPED = Path(__file__).parents[1] / "traces" / "real" / "etcd"
-LINES = 150
-EDITS = 25
-"""The number of edits of each recording."""
 
 
 class Outcome(NamedTuple):
@@ -66,7 +57,7 @@ def _list_places(value: Any, name: str) -> Iterator[tuple[Any, Any, str]]:
         yield from _list_places(inner, field)
 
 
-def judge_edits(recording: Path, folder: Path, count: int, length: int = LINES) -> Iterator[Outcome]:
+def judge_edits(recording: Path, folder: Path, count: int, length: int) -> Iterator[Outcome]:
     """Yield the outcomes of edits of a recording's first lines, or none if these do not hold."""
     lines = read_text(str(recording)).decode().splitlines()[:length]
     path = folder / "edited.ndjson"
@@ -79,21 +70,3 @@ def judge_edits(recording: Path, folder: Path, count: int, length: int = LINES) 
     for _ in range(count if judge(lines) == (Verdict.HOLDS, Verdict.HOLDS) else 0):
         edited, field = edit_response(lines, random)
         yield Outcome(field, *judge(edited))
-
-
-def main() -> None:
-    recordings = [*map(Path, sys.argv[1:])] or sorted(SHIPPED.glob("[aw]*"))
-    with tempfile.TemporaryDirectory() as folder:
-        outcomes = [outcome for recording in recordings for outcome in judge_edits(recording, Path(folder), EDITS)]
-    for (rules, specifications), count in sorted(Counter(outcome[1:] for outcome in outcomes).items()):
-        fields = Counter(
-            outcome.field for outcome in outcomes if outcome[1:] == (rules, specifications) and rules != specifications
-        )
-        print(
-            f"{count:4} rules {rules}, --spec {specifications}",
-            *(f"{field}: {number};" for field, number in fields.most_common()),
-        )
-
-
-if __name__ == "__main__":
-    main()

@@ -2,9 +2,9 @@
 
 import pytest
 
-from benchmarks.chain_mutants import HARMLESS, LAYERS, Mutant, draw_mutants, find_failure, main
 from kubeproof.models import catalogue, mvcc, raft
 from kubeproof.models.logic.rewriting import substitute
+from tests.models.chain_mutants import HARMLESS, LAYERS, Mutant, draw_mutants, find_failure
 
 
 def replace_parameter(layer, action, symbol, parameter, make_term):
@@ -48,4 +48,5 @@ def test_a_seed_gives_the_same_mutants_of_all_layers():
 
 @pytest.mark.slow
 def test_each_of_a_hundred_mutants_breaks_the_theorem_or_has_a_reason():
-    assert main() == 0
+    proven = [mutant for mutant in draw_mutants(100, seed=1) if find_failure(mutant) is None]
+    assert [mutant.describe() for mutant in proven if mutant.place not in HARMLESS] == []

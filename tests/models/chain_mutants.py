@@ -1,4 +1,4 @@
-"""Whether the theorem notices mistakes in the effects of the layers below it: `chain_mutants.py [COUNT [SEED]]`.
+"""Whether the theorem notices mistakes in the effects of the layers below it.
 
 A mutant changes one update of one action at random: it omits the update, or changes one operator or one term in it. Updates of
 ghosts stay as they are, because a mistake there is one of the proof. The links are then built again, and those obligations and
@@ -10,8 +10,6 @@ If none fails, the theorem is proven of the mutant. `HARMLESS` must then say why
 import random
 import runpy
 import sys
-import time
-from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -184,22 +182,3 @@ def has_counterexample(spec: Specification, claim: Obligation) -> bool:
 
 
 load_hints = cache(hints.load)
-
-
-def main(count: int = 100, seed: int = 1) -> int:
-    started = time.process_time()
-    outcomes: Counter[str] = Counter()
-    for mutant in draw_mutants(count, seed):
-        outcome = find_failure(mutant)
-        if outcome is None and mutant.place in HARMLESS:
-            outcome = f"harmless: {HARMLESS[mutant.place]}"
-        outcome = outcome or "UNEXPLAINED: the theorem holds"
-        outcomes[outcome.partition(":")[0]] += 1
-        print(f"{mutant.describe()}\n    {outcome}", flush=True)
-    print(", ".join(f"{number} {kind}" for kind, number in outcomes.most_common()), end="; ")
-    print(f"{time.process_time() - started:.0f} s of processor time")
-    return int("UNEXPLAINED" in outcomes)
-
-
-if __name__ == "__main__":
-    sys.exit(main(*map(int, sys.argv[1:])))

@@ -1,31 +1,13 @@
-"""How fast `check --spec` checks fully logged traces, from file to verdict, and whether its time is linear in their length.
+"""Two specifications with endless traces, in which nearly every event names a new element."""
 
-All properties are checked, also at ten times the length, and where nearly every event names a new element. The rate excludes
-loading the specification, and includes compiling it.
-"""
-
-import json
-import tempfile
-import time
-from collections.abc import Callable, Iterator
-from itertools import count, islice
-from pathlib import Path
+from collections.abc import Iterator
+from itertools import count
 from random import Random
 from typing import Any
 
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.reading.ndjson import read_blocks
-from kubeproof.conformance.run.results.decision import decide
-from kubeproof.conformance.run.results.verdict import Verdict
-from kubeproof.conformance.validation.checking import check_logs
-from kubeproof.conformance.validation.formats.ndjson import read_ndjson
-from kubeproof.models.election import election
 from kubeproof.spec import ANY, Element, Specification, forall, ite
 
-LENGTHS = (10_000, 100_000)
-ROUNDS = 3
 KEYS = [f"key-{number}" for number in range(10)]
-CANDIDATES = ["a", "b", "c"]
 
 Line = dict[str, Any]
 
@@ -118,21 +100,21 @@ def declare_log() -> Specification:
     return spec
 
 
-def run_store(*, grows: bool) -> Iterator[Line]:
-    """Yield the endless log of five clients. If it `grows`, each transaction and each value is new."""
+def run_store() -> Iterator[Line]:
+    """Yield the endless log of five clients. Each transaction and each value is new."""
     random = Random(1)
     yield {"sorts": {"key": KEYS, "value": ["nothing"]}}
     running: dict[int, tuple[str, set[str], set[str]]] = {}
     for number in count():
         client = random.randrange(5)
         if client not in running:
-            running[client] = (f"t{number if grows else client}", set(), set())
+            running[client] = (f"t{number}", set(), set())
             yield {"action": "start", "args": {"t": running[client][0]}}
             continue
         name, wrote, missed = running[client]
         if random.random() < 0.75:
             key = random.choice(KEYS)
-            value = f"v{number if grows else number % 20}"
+            value = f"v{number}"
             wrote.add(key)
             yield {"action": "put", "args": {"t": name, "k": key, "v": value}, "changed": {"snapshot": {name: {key: value}}}}
             continue
@@ -148,54 +130,3 @@ def run_log() -> Iterator[Line]:
     for index in count():
         yield {"action": "append", "args": {"i": index}}
         yield {"action": "commit", "args": {"i": index}}
-
-
-def run_election() -> Iterator[Line]:
-    """Yield the endless renewals of a Lease, each with a new request and a new version."""
-    durations = {"lease_duration": 15, "renew_deadline": 10, "retry_period": 2, "release_time": 0}
-    initial: Line = {name: dict.fromkeys(CANDIDATES, seconds) for name, seconds in durations.items()}
-    initial |= {"response_delay": 0, "clock_ratio": 1, "rounding": 0, "version_0": 0}
-    clocks = {"second": dict.fromkeys(CANDIDATES, 1)}
-    yield {"sorts": {"candidate": CANDIDATES}, "initial": initial | {"elapsed": clocks, "ticks": clocks}}
-    for version in count(1):
-        request = f"r{version}"
-        contents = {"sender": {request: "a"}, "over": {request: version - 1}, "empties": {request: False}}
-        yield {"action": "elector_try", "args": {"n": "a", "r": request}, "state": contents}
-        yield {"action": "lease_update", "args": {"r": request, "w": version}}
-        yield {"action": "lease_get", "args": {"n": "a", "v": version}}
-        yield {"action": "time_passes", "args": {"p": "second"}}
-
-
-def measure_rate(spec: Specification, lines: Iterator[Line], length: int, folder: Path) -> float:
-    """Return the events in a processor second, in the fastest of several checks."""
-    path = folder / "trace.ndjson"
-    path.write_text("".join(f"{json.dumps(line)}\n" for line in islice(lines, length)))
-    # Of a specification that ships, the command checks the properties that do not merely support a proof.
-    properties = [claim for claim in spec.properties.values() if claim.source or spec is not election]
-    best = 0.0
-    for _ in range(ROUNDS):
-        begun = time.process_time()
-        checked = check_logs(spec, [read_ndjson(str(path), read_blocks(str(path)))], Limits(), properties)
-        best = max(best, checked.events / (time.process_time() - begun))
-        if (decision := decide(checked.account)).verdict is not Verdict.HOLDS:
-            raise SystemExit(f"{decision.verdict}: {decision.explain()}")
-    return best
-
-
-def main() -> None:
-    """Print the rate for each trace and length."""
-    traces: dict[str, tuple[Specification, Callable[[], Iterator[Line]]]] = {
-        "store, 5 transactions and 20 values": (declare_store(), lambda: run_store(grows=False)),
-        "store, new transactions and values": (declare_store(), lambda: run_store(grows=True)),
-        "log, new indexes": (declare_log(), run_log),
-        "election, new requests and versions": (election, run_election),
-    }
-    with tempfile.TemporaryDirectory() as folder:
-        for name, (spec, run) in traces.items():
-            rates = [measure_rate(spec, run(), length, Path(folder)) for length in LENGTHS]
-            figures = ", ".join(f"{rate:,.0f} at {length:,}" for rate, length in zip(rates, LENGTHS, strict=True))
-            print(f"{name}: events a second: {figures}; time for an event grows by {rates[0] / rates[-1]:.2f}", flush=True)
-
-
-if __name__ == "__main__":
-    main()
