@@ -1,7 +1,6 @@
 """What `simulate`, `replay` and `interaction` say can be read without the manual."""
 
 import json
-import re
 import shutil
 from pathlib import Path
 
@@ -13,71 +12,74 @@ ROOT = Path(__file__).parents[3]
 FENCING = str(ROOT / "docs/examples/fencing.py")
 
 
-def tell(*arguments, folder=None):
-    return [line.strip() for line in commands.run([*map(str, arguments)], folder).stdout.splitlines()]
+def tell(exit_code, *arguments, folder=None):
+    done = commands.run([*map(str, arguments)], folder)
+    assert done.returncode == exit_code, done.stdout + done.stderr
+    return done.stdout
 
 
-def test_a_simulation_says_what_holds():
-    assert tell("simulate", "raft", "--events", 300)[1].startswith("the checked properties include election_safety, ")
-    assert sum(line.endswith("]") for line in tell("simulate", "--spec", FENCING, "--events", 20)) == 2
+def test_a_simulation_says_what_holds(screen):
+    screen(tell(0, "simulate", "raft", "--events", 300), match="election_safety")
+    assert tell(0, "simulate", "--spec", FENCING, "--events", 20).count("]\n") == 2
 
 
 def test_a_simulation_claims_nothing_that_it_has_not_checked():
-    assert not any("election_safety" in line for line in tell("simulate", "raft", "--events", 10))
+    assert "election_safety" not in tell(0, "simulate", "raft", "--events", 10)
 
 
-def test_a_simulation_explains_more_events_than_were_requested():
-    assert "49 events for a requested minimum of 10, no leader elected yet" in tell("simulate", "raft", "--events", 10)[-1]
+def test_a_simulation_explains_more_events_than_were_requested(screen):
+    screen(tell(0, "simulate", "raft", "--events", 10).splitlines()[-1], match="49 events .* 10")
 
 
-def test_a_false_property_names_its_elements_and_not_its_variables():
-    lines = tell("simulate", "--spec", ROOT / "docs/examples/failover.py", "--events", 500)
-    assert re.search(r"one_primary is false for db\d and db\d: ", lines[2])
+def test_a_false_property_names_its_elements_and_not_its_variables(screen):
+    text = tell(1, "simulate", "--spec", ROOT / "docs/examples/failover.py", "--events", 500)
+    screen(text, match=r"one_primary .* db\d and db\d: ")
 
 
 def test_a_bug_that_all_seeds_miss_counts_once():
-    lines = tell("simulate", "raft", "--bug", "vote_not_stored", "--events", 10, "--seeds", 2, "--jobs", 1)
-    assert lines[-1].startswith("FAILED: 1 missed bug (")
+    text = tell(2, "simulate", "raft", "--bug", "vote_not_stored", "--events", 10, "--seeds", 2, "--jobs", 1)
+    assert text.splitlines()[-1].startswith("FAILED: 1 missed bug (")
 
 
-def test_many_seeds_say_once_what_holds():
-    lines = tell("simulate", "--spec", FENCING, "--events", 20, "--seeds", 3, "--jobs", 1)
-    assert lines.count("HOLDS  no checked property is violated in 3 random runs") == 1
-    assert sum(line.endswith("]") for line in lines) == 2
+def test_many_seeds_say_once_what_holds(screen):
+    text = tell(0, "simulate", "--spec", FENCING, "--events", 20, "--seeds", 3, "--jobs", 1)
+    assert (text.count("HOLDS"), text.count("]\n")) == (1, 2)
+    screen(text, match="^HOLDS .* 3 ")
 
 
-def test_a_replay_without_a_violation_says_what_it_has_compared():
-    claim = "HOLDS  the replay gives exactly the events in the file, and reproduces no violation"
-    assert tell("replay", ROOT / "traces/good-plain.ndjson")[:-1] == [claim, "extent: 602 events, 1 property checked"]
+def test_a_replay_without_a_violation_says_what_it_has_compared(screen):
+    text = tell(0, "replay", ROOT / "traces/good-plain.ndjson")
+    assert "602 events, 1 property" in text
+    screen(text)
 
 
-def test_replays_give_their_advice_once(tmp_path):
+def test_replays_give_their_advice_once(screen, tmp_path):
     path = ROOT / "traces/bad-vote-not-stored.ndjson"
-    lines = tell("replay", path, shutil.copy(path, tmp_path))
-    assert lines.count("REPRODUCED  the saved run was repeated, and its violation occurs again [durable_state]") == 2
-    assert sum("to test a fix" in line for line in lines) == 1
+    text = tell(0, "replay", path, shutil.copy(path, tmp_path))
+    assert (text.count("REPRODUCED"), text.count("[durable_state]\n"), text.count("to test a fix")) == (2, 2, 1)
+    screen(text, match="^REPRODUCED")
 
 
-def test_an_interaction_names_who_differs(tmp_path):
+def test_an_interaction_names_who_differs(screen, tmp_path):
     (tmp_path / "a.txt").write_text("log-level info\n----\nfine\n")
-    first, place, *_ = tell("interaction", "a.txt", folder=tmp_path)
-    assert first.startswith("VIOLATED  kubeproof's Raft prints other output than the file")
-    assert place == "--> a.txt:1"
+    first, place, *_ = tell(1, "interaction", "a.txt", folder=tmp_path).splitlines()
+    assert place == "  --> a.txt:1"
+    screen(first)
 
 
 def test_an_invalid_input_is_no_reason_for_an_unchecked_property(tmp_path):
     (tmp_path / "a.txt").write_text("hello\n")
-    assert len(tell("replay", "a.txt", "-v", folder=tmp_path)) == 3
+    assert len(tell(3, "replay", "a.txt", "-v", folder=tmp_path).splitlines()) == 3
 
 
 def test_an_unknown_bug_gets_the_list_of_the_known_ones():
-    problem = tell("simulate", "raft", "--bug", "unknown")[0]
+    problem = tell(3, "simulate", "raft", "--bug", "unknown").splitlines()[0]
     assert problem.startswith("INVALID  --bug: expected one of ")
     assert " vote_not_stored, " in problem
 
 
-def test_a_wrong_size_of_a_simulation_names_its_flag():
-    assert tell("simulate", "raft", "--nodes", "0")[0] == "INVALID  --nodes: expected 1 to 99, got 0"
+def test_a_wrong_size_of_a_simulation_names_its_flag(screen):
+    screen(tell(3, "simulate", "raft", "--nodes", "0"), match="^INVALID  --nodes: ")
 
 
 def test_a_message_of_a_node_is_told_without_its_envelope():
@@ -97,7 +99,8 @@ def test_a_step_of_a_node_is_told_by_its_changes():
     assert [*describe_changes(3, before, before._replace(log=log[:2], voted_for=0))] == ["forgets its vote", "loses entry 2"]
 
 
-def test_a_leader_need_not_have_a_next_index():
+def test_a_leader_need_not_have_a_next_index(screen):
     before = Observed(Role.LEADER, 2, (), 0, progress=(Progress(2, 0),))
     after = before._replace(progress=(Progress(2, 1),))
-    assert [*describe_changes(1, before, after)] == ["notes that member 2 has the log up to entry 1"]
+    [change] = describe_changes(1, before, after)
+    screen(change, match="member 2 .* entry 1$")

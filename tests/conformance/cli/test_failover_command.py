@@ -51,19 +51,13 @@ def test_the_page_allows_all_faults(monkeypatch, words):
 
 
 @pytest.mark.parametrize(
-    ("words", "problem"),
-    [
-        ("", "expected a FILE"),
-        ("--seeds 0", "expected a FILE with --seeds"),
-        ("a.yaml --lease 20s", "expected no FILE with --lease"),
-        ("a.yaml --forbid more_pods", "expected --search with --forbid"),
-        ("--search --renew 5s", "expected no --renew with --search"),
-        ("--interactive --json", "--json cannot be combined with --interactive"),
-    ],
+    "words", ["", "--seeds 0", "a.yaml --lease 20s", "a.yaml --forbid more_pods", "--search --renew 5s", "--interactive --json"]
 )
-def test_an_option_of_another_job_is_rejected(words, problem):
-    with pytest.raises(click.UsageError, match=problem):
+def test_an_option_of_another_job_is_rejected(screen, words):
+    with pytest.raises(click.UsageError) as rejected:
         cli.main(["failover", *words.split()], standalone_mode=False)
+    assert all(word in rejected.value.message for word in words.split() if word.startswith("--"))
+    screen(rejected.value.message)
 
 
 @pytest.mark.parametrize(
@@ -99,52 +93,44 @@ def read_text(*words):
     return CliRunner().invoke(cli, ["failover", *words]).stdout
 
 
-@pytest.mark.parametrize(
-    ("words", "sentence"),
-    [
-        ("--lease 15s", "FAILED: 1 problem (lease duration 15 s, renew deadline 10 s, retry period 2 s, "),
-        ("--lease 15s", "if the API server is slow, kube-controller-manager keeps working after its Lease has expired"),
-        ("--lease 15s", "if the leader cannot reach the API server or the API server is slow, kube-scheduler keeps working"),
-        ("--lease 15s", "these timers are the defaults of Kubernetes"),
-        ("--lease 15s", "if the leader is paused, no timers can prevent two leaders"),
-        ("--lease 11s", "  kube-controller-manager and kube-scheduler can have two active leaders"),
-        ("--lease 11s", "cannot reach the API server or the API server is slow, kube-controller-manager keeps working"),
-        ("--lease 27s", "why:  if the API server is slow, kube-scheduler keeps working after its Lease has expired"),
-        ("--lease 27s", "for an instant"),
-        ("--lease 28s", "HOLDS  kube-controller-manager and kube-scheduler can have two active leaders only if one of them is"),
-        ("--lease 28s", "if the leader is paused, no timers can prevent two leaders"),
-        ("--lease 28s", "the leader keeps its Lease if the API server is down for less than 8 s"),
-        ("--lease 60s -v", "a request of kube-controller-manager that takes less than 43 s is applied before a successor"),
-        ("--lease 20s -v", "the Lease does not fence kube-scheduler: even without a pause, a write can be sent 7 s after"),
-        ("--lease 5s", "INVALID  --lease 5s --renew 10s --retry 2s: Kubernetes rejects these timers"),
-        ("--lease 3s --renew 2.5s", "even the shortest outage of the API server can cost the leader its Lease"),
-        ("--coordinated", "the time without a leader may never end if the successor's first Lease update is lost"),
-        ("--coordinated", "end such an outage by restarting the process that the Lease names"),
-        ("--coordinated", "shorten the renew deadline and the retry period, as with --renew 4s --retry 1s"),
-        ("--coordinated --lease 60s --renew 4s --retry 1s", "HOLDS"),
-    ],
-)
-def test_the_timers_are_explained_in_sentences(words, sentence):
-    assert sentence in read_text(*words.split())
+TIMERS = {
+    "--lease 15s": ("VIOLATED", "FAILED: 1 problem (", "if the API server is slow, kube-controller-manager", "defaults"),
+    "--lease 11s": ("VIOLATED", "manager and kube-scheduler", "or the API server is slow, kube-controller-manager"),
+    "--lease 27s": ("VIOLATED", "if the API server is slow, kube-scheduler", "for an instant"),
+    "--lease 28s": ("HOLDS", "paused", "less than 8 s"),
+    "--lease 60s -v": ("HOLDS", "less than 43 s"),
+    "--lease 20s -v": ("VIOLATED", "fence kube-scheduler", "sent 7 s after"),
+    "--lease 5s": ("INVALID", "--lease 5s --renew 10s --retry 2s"),
+    "--lease 3s --renew 2.5s": ("VIOLATED", "shortest outage"),
+    "--coordinated": ("VIOLATED", "may never end", "--renew 4s --retry 1s"),
+    "--coordinated --lease 60s --renew 4s --retry 1s": ("HOLDS",),
+}
+
+
+@pytest.mark.parametrize("words", TIMERS)
+def test_the_timers_are_explained_in_sentences(screen, words):
+    verdict, *facts = TIMERS[words]
+    text = read_text(*words.split())
+    assert text.split()[0] == verdict
+    assert [fact for fact in facts if fact not in text] == []
+    screen(text, match=r"^[A-Z ]|^\w+: ")  # This omits the tables.
 
 
 @pytest.mark.parametrize(
-    ("keys", "sentence"),
+    ("keys", "verdict", "fact"),
     [
-        ({"flags": {"etcd": {"odd": 1}}}, "the times may be wrong, as a part of your input is not modelled"),
-        ({"flags": {"etcd": {"odd": 1}}}, "why:  the flag --odd of etcd at "),
-        ({"require": {"api-writes": "1s"}}, "the limit; to simulate whether it is really exceeded, omit --seeds 0"),
-        ({"require": {"api-writes": "1s"}}, "UNKNOWN  API writes may stop for up to 11 s (limit: 1 s) if you lose cp-1"),
-        ({"require": {"api-writes": "1s", "leader": "1s"}}, "scheduler may lack a leader for up to 29 s (limit: 1 s)"),
-        ({"require": {"api-writes": "1s"}}, "max 11 s, maybe over limit"),
-        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, 'HOLDS  you accept "lose cp-1": API writes may stop'),
-        ({"require": {"pods-replaced": "1s"}}, "`require` has pods-replaced, but no workload has pods"),
-        ({"failures": ["slow-disk 2s"]}, "there may be no API writes while the latency lasts"),
+        ({"flags": {"etcd": {"odd": 1}}}, "UNKNOWN", "--odd of etcd"),
+        ({"require": {"api-writes": "1s"}}, "UNKNOWN", "max 11 s, maybe over limit"),
+        ({"require": {"api-writes": "1s", "leader": "1s"}}, "UNKNOWN", "29 s (limit: 1 s)"),
+        ({"require": {"api-writes": "1s"}, "accept": ["lose cp-1"]}, "HOLDS", 'accept "lose cp-1"'),
+        ({"require": {"pods-replaced": "1s"}}, "UNKNOWN", "pods-replaced"),
+        ({"failures": ["slow-disk 2s"]}, "UNKNOWN", "no API writes"),
     ],
 )
-def test_the_table_says_what_is_undecided_and_why(tmp_path, keys, sentence):
-    cluster = write(tmp_path, **{"zones": make_zones(3), "failures": ["machine"]} | keys)
-    assert sentence in read_text(cluster, "--seeds", "0")
+def test_the_table_says_what_is_undecided_and_why(screen, tmp_path, keys, verdict, fact):
+    text = read_text(write(tmp_path, **{"zones": make_zones(3), "failures": ["machine"]} | keys), "--seeds", "0")
+    assert (text.split()[0], fact in text) == (verdict, True)
+    screen(text.partition("\n\n")[0])
 
 
 def test_the_advised_entry_of_ignore_gives_a_verdict(tmp_path):
@@ -167,12 +153,12 @@ def test_what_follows_from_the_lack_of_writes_is_explained_only_on_request(tmp_p
     assert consequence in read_text(cluster, "--seeds", "0", "-v")
 
 
-def test_the_hazards_of_coordinated_election_are_not_left_to_the_search_of_workloads(tmp_path):
+def test_the_hazards_of_coordinated_election_are_not_left_to_the_search_of_workloads(screen, tmp_path):
     gate = {"feature-gates": "CoordinatedLeaderElection=true"}
     flags = {"kube-apiserver": gate, "kube-scheduler": gate}
     text = read_text(write(tmp_path, zones=make_zones(3), failures=["machine"], flags=flags), "--seeds", "0")
-    assert "coordinated leader election has the hazards " in text
     assert "--search" not in text
+    screen(text, match="coordinated .* hazards")
 
 
 def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
@@ -183,21 +169,17 @@ def test_a_slow_disk_gets_one_latency_that_keeps_all_limits(tmp_path):
     assert read_text(write(tmp_path, failures=["slow-disk 200ms"], **keys), "--seeds", "0").startswith("HOLDS")
 
 
-def test_a_search_that_holds_says_what_holds():
+def test_a_search_that_holds_says_what_holds(screen):
     text = read_text("--search", "--set", "fault=none", "deletions=0", "--forbid", "more_pods", "--always", "any=true")
-    assert "HOLDS  no pod is bound twice, no update is lost, the workload can recover (unless " in text
-    text = " ".join(text.split())
-    run = "run with no fault and at most 1 delay"
-    assert f"the property any holds, in every {run}" in text
-    deeper = "nor does a run of the smallest size with no fault and at most 2 delays"
-    assert f"no {run} reaches the forbidden hazard more_pods, {deeper}" in text
-    assert f"no {run} reaches a hazard: two_leaders, overcommitted_node" in text
+    screen(text, match="^HOLDS .* property any .* 1 delay")
+    screen(text, match="1 delay .* more_pods, .* 2 delays")
+    screen(text, match="1 delay .*: two_leaders, overcommitted_node")
 
 
-def test_a_file_for_another_command_is_named_as_that():
+def test_a_file_for_another_command_is_named_as_that(screen):
     text = read_text(str(ROOT / "conformance/cli/examples/raft.log"))
-    assert "which `kubeproof failover` does not read" in text
     assert "expected" not in text
+    screen(text, match="^INVALID")
 
 
 def test_ci_is_pointed_to_the_first_of_several_files(tmp_path, monkeypatch):
@@ -225,7 +207,7 @@ spec:
 """
 
 
-def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
+def test_a_failure_without_a_fix_says_what_to_do(screen, tmp_path):
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     cluster = tmp_path / "cluster.yaml"
     zones = ", ".join(f"{name}: {{control-plane: 1, workers: 1}}" for name in "abc")
@@ -233,22 +215,22 @@ def test_a_failure_without_a_fix_says_what_to_do(tmp_path):
     cluster.write_text(description)
     text = read_text(str(cluster), "--seeds", "0")
     assert text.startswith("VIOLATED")
-    assert "the pod can run only where its PersistentVolume is" in text
+    screen(text, match="PersistentVolume")
     cluster.write_text(description + text.partition("if you can live with this, add `")[2].partition("`")[0])
     text = read_text(str(cluster), "--seeds", "0")
     assert not text.startswith("VIOLATED")
-    assert 'you accept "lose zone a": StatefulSet db lacks pods permanently' in text
     assert "live with this" not in text
+    screen(text, match='accept "lose zone a": StatefulSet db')
 
 
-def test_a_stopped_search_has_one_next_step(monkeypatch, tmp_path):
+def test_a_stopped_search_has_one_next_step(screen, monkeypatch, tmp_path):
     monkeypatch.setattr("kubeproof.conformance.failover_search.result.STATES_MAX", 10)
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
     assert text.partition("HAZARD")[0].count("fix:") == 1
-    assert "the limit of 10 states (to search longer, give a --time-limit) was reached" in text
-    assert "search fewer kinds of fault at a time" in text
     assert "--memory-limit" not in text
+    screen(text, match="10 states .*--time-limit")
+    screen(text.partition("HAZARD")[0], match="fix:")
 
 
 @pytest.mark.parametrize("words", ["--search", "--lease 15s"])

@@ -171,36 +171,38 @@ def test_the_same_test_of_each_lag_lasts_for_the_patience_in_a_campaign_and_in_a
     assert lasting == dict.fromkeys(expected, 7)
 
 
-def test_a_result_names_the_limits_that_have_ended_faults(scripted):
+def test_a_result_names_the_limits_that_have_ended_faults(screen, scripted):
     scripted(lambda name, *_: Run(more={"limits": (("stale_writes", "lag"),)}) if name.startswith(LAG) else None)
-    assert "in 2 tests, `lag` ended after 40 writes from a stale cache" in result().text
+    screen(result().text, match="2 tests, `lag` .* 40 writes")
     _, output = command("operator", "plan.yaml", "--json", "--", "manager")
     [limit] = json.loads(output)["limits"]
     assert (limit["id"], limit["faults"], limit["tests"]) == ("stale_writes", ["lag"], 2)
 
 
-def test_holds_says_what_was_covered(scripted: Any) -> None:
+def test_holds_says_what_was_covered(screen, scripted: Any) -> None:
     runs = scripted(lambda *_: None)
     found = result().require("same_state")
     assert (found.tests, found.groups, runs[KILL], runs["no fault (reverse)"]) == (TESTS, [], 1, 3)
-    assert found.message.startswith("the operator withstands 11 faults injected one at a time at 2 writes and 1 step of the")
+    screen(found.message, match="11 faults .* 2 writes and 1 step")
     assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
-    assert "it was tested with a crash before a write, a crash after a write, a failed write, " in found.text
-    assert "no change of leader was tried, since the operator uses no Lease for leader election" in found.notes
+    screen(found.text, match="tested with")
+    screen(*found.notes, match="no Lease")
 
 
 @pytest.mark.parametrize("is_parallel", [False, True])
-def test_a_group_is_reported_with_its_simplest_fault(scripted: Any, monkeypatch: pytest.MonkeyPatch, is_parallel: bool) -> None:
+def test_a_group_is_reported_with_its_simplest_fault(
+    screen, scripted: Any, monkeypatch: pytest.MonkeyPatch, is_parallel: bool
+) -> None:
     runs = scripted(loses_b)
     if is_parallel:
         monkeypatch.setattr(campaign, "Processes", Processes)
     found = result(jobs=3)
     [group] = found.groups
     assert (found.verdict, found.property, group.faults[0], len(group.faults)) == ("violated", "same_state", KILL, 6)
-    assert (group.effect, group.diff, group.log) == ("after step 1, ConfigMap b is missing", ["- ConfigMap b"], ["ready"])
-    assert "6 tests fail in this way, with a crash after a write, a failed write\n" in found.text
-    assert "1. step 1 of the plan: create\n" in found.text
+    assert (group.diff, group.log) == (["- ConfigMap b"], ["ready"])
+    screen(group.effect, match="step 1, ConfigMap b")
+    screen(found.text, match=r"6 tests fail| 1\. step 1")
     assert re.search(r"  --> plan.yaml:\d+: step 1, create\n", found.text)
     assert f"add {group.id} to `accept`" in found.text
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
@@ -261,13 +263,13 @@ def test_the_replay_command_runs_that_test(scripted: Any) -> None:
         result(replay=KILL.replace("/a", "/c"))
 
 
-def test_a_failure_that_does_not_recur_is_unknown(scripted: Any) -> None:
+def test_a_failure_that_does_not_recur_is_unknown(screen, scripted: Any) -> None:
     runs = scripted(lambda name, count, _: None if count else loses_b(name))
     found = result()
     assert (found.verdict, [each.verdict for each in found.groups]) == ("unknown", ["unknown"])
     assert {*found.properties.values()} == {"unknown"}
     assert {runs[name] for name in found.groups[0].faults} == {3}
-    assert found.message == "1 failure did not recur in 2 replays"
+    screen(found.message, match="^1 failure .* 2 replays")
 
 
 def test_one_test_that_recurs_is_found_among_others_that_do_not(scripted: Any) -> None:
@@ -278,19 +280,20 @@ def test_one_test_that_recurs_is_found_among_others_that_do_not(scripted: Any) -
 
 
 @pytest.mark.parametrize(("never", "verdict"), [("", "holds"), ("reject 1 create configmaps default/b #1", "violated")])
-def test_a_slow_recovery_passes_only_for_the_test_that_shows_it(scripted: Any, never: str, verdict: str) -> None:
+def test_a_slow_recovery_passes_only_for_the_test_that_shows_it(screen, scripted: Any, never: str, verdict: str) -> None:
     scripted(lambda name, _, test: loses_b(name) and (Run(silence_s=15) if test.patience_s > 15 and name != never else Run("a")))
     found = result()
     assert found.verdict == verdict
-    assert any("delay the operator's recovery by more than 5 s" in each for each in found.notes)
+    screen(*found.notes, match="recovery .* 5 s")
 
 
 @pytest.mark.parametrize(("misses", "verdict"), [(2, "holds"), (3, "unknown")])
-def test_a_fault_that_never_happens_is_no_pass(scripted: Any, misses: int, verdict: str) -> None:
+def test_a_fault_that_never_happens_is_no_pass(screen, scripted: Any, misses: int, verdict: str) -> None:
     scripted(lambda name, count, _: Run(is_reached=name != KILL or count >= misses))
     found = result()
     assert (found.verdict, found.not_reached, found.tests) == (verdict, [KILL] * (misses == 3), TESTS - (misses == 3))
-    assert found.message.endswith(f"could not be injected in 3 tries: try one alone, with --replay '{KILL}'") == (misses == 3)
+    assert found.message.endswith(f"--replay '{KILL}'") == (misses == 3)
+    screen(found.message)
 
 
 def test_races_at_most_double_the_tests_unless_they_are_selected(scripted: Any) -> None:
@@ -316,15 +319,13 @@ def test_a_step_without_effect_is_bad_input(scripted: Any) -> None:
         result()
 
 
-def test_a_doubt_is_unknown_until_the_plan_accepts_it(scripted: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_doubt_is_unknown_until_the_plan_accepts_it(screen, scripted: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     doubt = make_effect("never_ready", ["Shop a"], "Shop a never becomes Ready")
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: [doubt])
     runs = scripted(lambda *_: None)
     found = result()
     assert (found.verdict, runs) == ("unknown", {"no fault": 1})
-    assert found.message.startswith(
-        f"without any fault, Shop a never becomes Ready (if that is intended: --accept {identify(doubt)})"
-    )
+    screen(found.message, match=f"Shop a never becomes Ready .*--accept {identify(doubt)}")
     assert (result(replay=KILL).verdict, runs[KILL]) == ("unknown", 1)
     command("operator", "plan.yaml", "--accept", identify(doubt))
     found = result().require()
@@ -358,12 +359,12 @@ def test_a_silent_dial_is_a_doubt_only_within_the_cluster(scripted, host, verdic
     assert any("silently waits" in note for note in found.notes) == found.holds
 
 
-def test_other_remarks_do_not_displace_the_hint_at_an_assertion(scripted):
+def test_other_remarks_do_not_displace_the_hint_at_an_assertion(screen, scripted):
     scripted(lambda *_: Run(more={"warnings": ("one", "two", "three")}))
-    assert "add an `assert` to a step" in result(only="^down").text
+    screen(result(only="^down").text, match="`assert`")
 
 
-def test_a_failure_without_a_replay_is_not_called_a_race(scripted):
+def test_a_failure_without_a_replay_is_not_called_a_race(screen, scripted):
     def script(name, runs, _):
         if name == KILL and runs:
             raise LimitReached("time limit reached")
@@ -371,7 +372,8 @@ def test_a_failure_without_a_replay_is_not_called_a_race(scripted):
 
     scripted(script)
     text = result(replay=KILL).text
-    assert ("before it could confirm this failure" in text, "busy machine" in text) == (True, False)
+    assert "busy machine" not in text
+    screen(text, match="confirm")
 
 
 @pytest.mark.parametrize(("reason", "denied"), [('admission webhook "a.example" denied the request', {1}), ("not found", set())])
@@ -393,17 +395,17 @@ def test_a_result_says_why_a_test_has_ended_early(scripted):
     assert "the webhook is down" in result(only="^down").notes
 
 
-def test_all_doubts_are_one_problem_at_the_step_of_the_first(scripted, monkeypatch):
+def test_all_doubts_are_one_problem_at_the_step_of_the_first(screen, scripted, monkeypatch):
     cause = make_effect("keeps_failing", ["a"], "a reconcile fails", 1)._replace(advice="create the Shelf")
     doubts = [cause, make_effect("never_ready", ["Shop a"], "Shop a never becomes Ready")]
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: doubts)
     scripted(lambda *_: None)
     code, text = command("operator", "plan.yaml", "--", "manager")
     assert (code, text.count("UNKNOWN")) == (2, 1)
-    assert text.startswith("UNKNOWN  without any fault, a reconcile fails\n  --> plan.yaml:3: step 1, create Namespace a\n")
-    assert "why:  also, Shop a never becomes Ready" in text
-    assert "fix:  create the Shelf" in text
+    assert "\n  --> plan.yaml:3: step 1" in text
     assert f"--accept {identify(doubts[0])} --accept {identify(doubts[1])}" in text
+    for part in "^UNKNOWN .*a reconcile fails$", "-->", "why: .*Shop a never becomes Ready", "fix:  create the Shelf":
+        screen(text, match=part)
 
 
 def test_an_accepted_doubt_does_not_cover_another_of_its_kind(scripted, monkeypatch):
@@ -413,12 +415,12 @@ def test_an_accepted_doubt_does_not_cover_another_of_its_kind(scripted, monkeypa
     assert (result().verdict, runs[KILL]) == ("unknown", 0)
 
 
-def test_a_doubt_does_not_hide_a_violation_without_a_fault(scripted, monkeypatch):
+def test_a_doubt_does_not_hide_a_violation_without_a_fault(screen, scripted, monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.operators.learning.list_doubts", lambda *_: [make_effect("never_ready", [], "")])
     runs = scripted(lambda *_: Run(denied=(Denied("get", "", "secrets", "default"),)))
     found = result()
     assert (found.property, runs[KILL]) == ("no_denied_request", 0)
-    assert "fix:  add the missing permission to a role" in found.text
+    screen(found.text, match="fix:")
 
 
 @pytest.mark.parametrize("resource", ["events", "secrets"])
@@ -437,7 +439,7 @@ def test_a_finding_without_a_step_points_at_that_of_its_fault(scripted):
     assert "  --> plan.yaml:4: step 2, delete\n" in result(replay=KILL).text
 
 
-def test_a_result_names_what_no_step_has_reached(scripted):
+def test_a_result_names_what_no_step_has_reached(screen, scripted):
     hooks = [{"name": hook.name, "rules": [{"resources": ["pods"]}]} for hook in HOOKS]
     setup = [
         {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "webhooks": hooks},
@@ -451,17 +453,15 @@ def test_a_result_names_what_no_step_has_reached(scripted):
     named = [value | {"metadata": {"name": "shops.a.example"}} for value in setup]
     scripted(lambda *_: Run(more=more), f"setup: {json.dumps(named)}")
     text = result(only="^down").require().text
-    assert "no step has called the webhook hook2.example.com (for pods)" in text
-    assert "the operator watches Shop, but no such object has existed" in text
-    assert "the operator looks up db.example, where nothing listens" in text
+    for unreached in "webhook hook2.example.com .*pods", "watches Shop", "db.example":
+        screen(text, match=unreached)
 
 
-def test_an_operator_that_writes_nothing_is_unknown(scripted: Any) -> None:
+def test_an_operator_that_writes_nothing_is_unknown(screen, scripted: Any) -> None:
     scripted(lambda *_: Run(""))
-    assert (result().verdict, result().message) == (
-        "unknown",
-        "no fault was tried, since the operator writes nothing in these steps: add one that it acts on",
-    )
+    found = result()
+    assert found.verdict == "unknown"
+    screen(found.message)
 
 
 def test_an_exit_is_bad_input_without_a_fault_and_a_violation_with_one(scripted: Any) -> None:
@@ -473,11 +473,11 @@ def test_an_exit_is_bad_input_without_a_fault_and_a_violation_with_one(scripted:
 
 
 @pytest.mark.parametrize("invariant", ["objects('cm').size() < 2", "{eventually: \"objects('cm').size() < 2\"}"])
-def test_an_invariant_that_fails_without_a_fault(scripted: Any, invariant: str) -> None:
+def test_an_invariant_that_fails_without_a_fault(screen, scripted: Any, invariant: str) -> None:
     runs = scripted(lambda *_: None, f"invariants:\n  one: {invariant}\n")
     found = result()
     assert (found.property, found.groups[0].fault, runs[KILL]) == ("one", None, 0)
-    assert found.message.endswith("(the plan requires objects('cm').size() < 2), without any fault")
+    screen(found.message, match=r"objects\('cm'\).size\(\) < 2")
     assert command(*shlex.split(found.groups[0].replay)[1:])[0] == 1
 
 
@@ -543,36 +543,33 @@ def test_a_quoted_invariant_conceals_a_value_with_several_spaces(scripted: Any) 
     assert "sesame" not in message
 
 
-def test_an_accepted_effect_may_be_needed_by_tests_that_have_not_run(scripted: Any) -> None:
+def test_an_accepted_effect_may_be_needed_by_tests_that_have_not_run(screen, scripted: Any) -> None:
     scripted(lambda *_: None, "accept: [same_state-012345]\n")
     [note] = [note for note in result().notes if "same_state-012345" in note]
-    assert note.endswith("remove it from `accept` in the plan, unless a run with more tests needs it")
+    screen(note)
 
 
-def test_a_write_after_a_slow_timer_leaves_a_gap(scripted: Any) -> None:
+def test_a_write_after_a_slow_timer_leaves_a_gap(screen, scripted: Any) -> None:
     def script(name: str, _: int, test: OperatorTest) -> Run | None:
         return Run("abc", silence_s=15 * (not test.faults)) if name == KILL or test.patience_s > 15 else None
 
     scripted(script)
     found = result()
     assert (found.verdict, found.groups) == ("unknown", [])
-    assert found.message == (
-        "no fault was tried at the request to create configmaps c in step 1, which follows a slow timer: use --patience 30"
-    )
+    screen(found.message, match="create configmaps c in step 1.*--patience 30$")
 
 
-def test_accepting_a_group_hides_no_other_effect(scripted: Any) -> None:
+def test_accepting_a_group_hides_no_other_effect(screen, scripted: Any) -> None:
     scripted(lambda name, *_: loses_b(name) and Run("a", denied=(Denied("get", "", "secrets", "default"),) * (name == KILL)))
     denial, group = result().groups
-    assert (denial.effect, denial.diff) == ("RBAC denies the operator to get secrets", group.diff)
+    assert denial.diff == group.diff
+    screen(denial.effect, match="get secrets")
     assert command("operator", "plan.yaml", "--accept", group.id) == (0, "")
     assert Path("plan.yaml").read_text() == f"{PLAN}accept:\n- {group.id}\n"
     found = result(service_account="default/manager")
     assert [(each.property, each.faults) for each in found.groups] == [("no_denied_request", [KILL])]
-    assert [each["message"] for each in found.denied] == [
-        "get secrets in the namespace default, which is needed only after a fault, "
-        "such as if the operator is killed after it creates configmaps a in step 1"
-    ]
+    [denied] = found.denied
+    screen(denied["message"], match="^get secrets .* default, .* after a fault.* creates configmaps a in step 1")
     code, text = command("operator", "plan.yaml", "--accept", found.groups[0].id, "-v", "--", "manager")
     assert (code, f" {group.id}: after step 1, ConfigMap b is missing (6 tests)" in text) == (0, True)
 
@@ -587,17 +584,19 @@ def test_pairs_come_closest_first_and_can_be_replayed(scripted: Any) -> None:
     assert [each.faults for each in result(replay=group.faults[1]).groups] == [[f"{pair} (reverse)"]]
 
 
-def test_a_limit_is_no_pass_and_resume_continues(scripted: Any) -> None:
+def test_a_limit_is_no_pass_and_resume_continues(screen, scripted: Any) -> None:
     def script(*_: object) -> None:
         if runs.total() == 16 and not is_resumed:
             raise LimitReached("time limit of 9 s reached")
 
     runs, is_resumed = scripted(script), False
     code, text = command("operator", "plan.yaml", "--", "manager")
-    assert (code, f"time limit of 9 s reached after 12 of {TESTS} tests; add --resume to run the rest" in text) == (2, True)
+    assert code == 2
+    screen(text, match=f"12 of {TESTS} tests.*--resume")
     is_resumed = True
     code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
-    assert (code, f"({TESTS} tests" in text, "10 tests passed in an interrupted run" in text, runs[KILL]) == (0, True, True, 1)
+    assert (code, f"({TESTS} tests" in text, runs[KILL]) == (0, True, 1)
+    screen(text, match="10 tests .* interrupted")
     assert "interrupted" not in command("operator", "plan.yaml", "--resume", "--", "manager")[1]
 
 

@@ -36,18 +36,18 @@ def check_lines(*lines):
     return check_spec(read_spec(["cluster.yaml"], Limits()))
 
 
-def test_failures_with_one_cause_share_a_block_and_each_fix_stands_once():
+def test_failures_with_one_cause_share_a_block_and_each_fix_stands_once(screen):
     zones = ["zones:", "  b: {control-plane: 1}", "  a: {control-plane: 2}"]
     endpoint = ["endpoint:", "  check: {every: 2s}", "  closes-connections: false  # as by default"]
     results = check_lines(*zones, *endpoint, "failures: [silent-machine, zone]", "require: {api-writes: 30s}")
     quorum, connections = diagnose(results).problems
     assert [(place.line, place.quote) for place in quorum.places] == [(3, zones[2])]
     assert [(place.line, place.quote) for place in connections.places] == [(6, "  closes-connections: false")]
-    assert quorum.sentence == "API writes stop permanently if you lose zone a"
-    assert connections.why[1] == "the same happens if you lose zone b"
-    assert quorum.fixes[0].what.endswith('and apply the fix for "cp-1 goes silent"')
+    assert (quorum.sentence[-6:], connections.why[1][-6:]) == ("zone a", "zone b")
+    assert quorum.fixes[0].what.endswith('"cp-1 goes silent"')
     assert format_results(results).count("shutdown-sessions") == 1
     assert all("shutdown-sessions" in format_results([result]) for result in results)
+    screen(quorum.sentence, quorum.fixes[0].what, connections.why[1])
 
 
 @pytest.mark.parametrize(
@@ -74,12 +74,12 @@ def test_the_first_place_is_the_line_to_change(setting, limit, expected):
     assert (place.file, place.line, place.quote) == expected
 
 
-def test_each_kind_of_failure_has_a_clause(tmp_path):
+def test_each_kind_of_failure_has_a_clause(screen, tmp_path):
     kinds = ["process", "disk-stall", "slow-disk 1s", "slow-link 1s", "returning-member"]
     specs = read(tmp_path), read(tmp_path, failures=kinds)
     clauses = {failure.clause for spec in specs for failure in spec.list_failures(1)}
-    assert clauses >= {"etcd crashes on cp-1", "the disk of cp-1 stalls for 12 s", "there is a cold start"}
     assert [clause for clause in clauses if '"' in clause] == []  # Only the names that a user has chosen are quoted.
+    screen(*sorted(clauses))
 
 
 def test_a_warning_does_not_repeat_the_fix_for_its_line():
@@ -102,19 +102,19 @@ def test_the_advice_for_an_address_without_timers_gives_a_verdict():
 
 
 @pytest.mark.parametrize(
-    ("setting", "sentence"),
+    "setting",
     [
-        ("etcd: {external: {a: 4}}", "etcd has an even number of members"),
-        ("endpoint: {backends: [cp-1, cp-2]}", "the endpoint does not lead to the API server on cp-3"),
-        ("endpoint: {check: {path: none}}", "the endpoint has no health check"),
-        ("flags: {kube-controller-manager: {pod-eviction-timeout: 1m}}", "pod-eviction-timeout has no effect"),
+        "etcd: {external: {a: 4}}",
+        "endpoint: {backends: [cp-1, cp-2]}",
+        "endpoint: {check: {path: none}}",
+        "flags: {kube-controller-manager: {pod-eviction-timeout: 1m}}",
     ],
 )
-def test_what_looks_like_a_mistake_is_a_warning(setting, sentence):
+def test_what_looks_like_a_mistake_is_a_warning(screen, setting):
     [result] = check_lines(ZONES, setting, "failures: [worker]")
     [problem] = diagnose([result]).problems
-    assert (result.verdict, problem.heading.word, problem.sentence) == ("holds", "warning", sentence)
-    assert problem.places[0].quote == setting
+    assert (result.verdict, problem.heading.word, problem.places[0].quote) == ("holds", "warning", setting)
+    screen(problem.sentence)
 
 
 @pytest.mark.parametrize(
@@ -148,15 +148,15 @@ def test_columns_that_do_not_fit_continue_in_another_table(tmp_path):
 
 
 @pytest.mark.parametrize("setting", ["node-endpoint: single", "node-endpoint: {kind: balancer, check: {path: none}}"])
-def test_nodes_that_are_cut_off_permanently_get_one_warning(setting):
+def test_nodes_that_are_cut_off_permanently_get_one_warning(screen, setting):
     results = check_lines(ZONES, setting, "failures: [machine, silent-machine, worker]")
     diagnosis = diagnose(results)
     [problem] = diagnosis.problems
     assert {result.verdict for result in results} == {"holds"}
     assert (problem.heading.word, problem.places[0].quote) == ("warning", setting)
-    assert problem.sentence == "4 healthy nodes can lose the API permanently if you lose cp-1"
-    assert problem.why[-1] == "the same happens if cp-1 goes silent"
     assert "all" not in diagnosis.passed[0].split()
+    screen(problem.sentence, match="^4 .* permanently .* cp-1$")
+    screen(problem.why[-1], match="cp-1 goes silent")
 
 
 def test_a_warning_stands_before_a_hazard_that_every_cluster_has():
@@ -196,13 +196,13 @@ def test_no_timeout_is_advised_with_which_a_failure_misses_a_further_limit():
 
 
 @pytest.mark.parametrize("kinds", ["machine, member-replacement", "member-replacement, machine"])
-def test_a_setting_that_also_spoils_a_procedure_has_one_block_and_so_have_the_risks(kinds):
+def test_a_setting_that_also_spoils_a_procedure_has_one_block_and_so_have_the_risks(screen, kinds):
     setting = "flags: {kube-apiserver: {etcd-servers: 'https://cp-2:2379'}}"
     results = check_lines(ZONES, setting, f"failures: [{kinds}]", "require: {api-writes: 90s}")
     violation, hazard = diagnose(results).problems
     assert [place.quote for place in violation.places] == [setting]
-    assert violation.why[-1].endswith("if you replace the member cp-2")
-    assert hazard.why[1].startswith("the same happens if you replace the member cp-2")
+    for reason in violation.why[-1], hazard.why[1]:
+        screen(reason, match="member cp-2")
 
 
 def test_a_warning_does_not_repeat_a_violation():
@@ -219,9 +219,11 @@ def test_a_long_table_keeps_the_failing_rows_and_a_note_has_all():
     assert [row[0] for row in diagnosis.notes[0].table.rows[1:]] == [result.details.failure for result in results]
 
 
-def test_replicas_without_an_election_are_not_said_to_use_leases():
+def test_replicas_without_an_election_are_not_said_to_use_leases(screen):
     [problem] = diagnose(check_lines(ZONES, "flags: {kube-scheduler: {leader-elect: false}}", "failures: [worker]")).problems
-    assert problem.why == ("3 replicas of kube-scheduler act at once, as leader election is off on cp-1, cp-2 and cp-3",)
+    [reason] = problem.why
+    assert "lease" not in reason.lower()
+    screen(reason, match="^3 .*kube-scheduler .* cp-1, cp-2 and cp-3")
 
 
 @pytest.mark.parametrize(
@@ -243,44 +245,40 @@ def test_help_explains_the_keys_and_values_of_a_description():
     assert [word for word in words if not find_entries(word, entries)] == []
 
 
-def test_the_stuck_clients_of_talos_are_one_problem(tmp_path):
+def test_the_stuck_clients_of_talos_are_one_problem(screen, tmp_path):
     results = check(tmp_path, zones={"a": {"control-plane": 3}}, distribution="talos", endpoint="etcd-session")
     address, clients = [problem for problem in diagnose(results).problems if not problem.is_common]
-    assert "the address can stay" in address.why[0]
-    assert "also, controllers and scheduler may lack a leader permanently" in clients.why
+    screen(address.why[0], match="address")
+    screen(*clients.why, match="leader permanently")
 
 
 @pytest.mark.parametrize("has_balancer", [True, False])
-def test_a_script_that_keepalived_ignores_is_not_asked_for_again(tmp_path, has_balancer):
+def test_a_script_that_keepalived_ignores_is_not_asked_for_again(screen, tmp_path, has_balancer):
     owner = files.KEEPALIVED.replace("fall 2", "weight -2").replace("priority 100", "priority 255")
     (tmp_path / "lb.conf").write_text(owner + files.HAPROXY if has_balancer else owner)
     results = check(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
     problem = diagnose(results).problems[0]
     [fix] = problem.fixes
-    assert fix.what.startswith("remove the weight")
-    assert fix.what.endswith("with the priority 255, ignores scripts with weights")
     assert (fix.is_tested, problem.places[0].quote) == (True, "  weight -2")
+    screen(fix.what, match="weight.* 255")
 
 
 @pytest.mark.parametrize(
-    ("text", "fix"),
+    ("text", "subject"),
     [
-        (HAPROXY, "let the endpoint check /readyz"),
-        (
-            files.HAPROXY.replace("httpchk", "httpchk\n  option ssl-hello-chk"),
-            "remove the option at lb.conf:16, since it replaces",
-        ),
-        (files.HAPROXY.replace("default-server check ", "default-server "), "add `check` to each server, since"),
-        (files.KEEPALIVED.replace("-sfk", "-sk"), "give curl in keepalived's script the option --fail, since"),
+        (HAPROXY, "/readyz"),
+        (files.HAPROXY.replace("httpchk", "httpchk\n  option ssl-hello-chk"), "lb.conf:16"),
+        (files.HAPROXY.replace("default-server check ", "default-server "), "`check`"),
+        (files.KEEPALIVED.replace("-sfk", "-sk"), "--fail"),
     ],
     ids=["absent", "replaced", "unused", "never-fails"],
 )
-def test_a_check_that_has_no_effect_is_repaired_and_not_asked_for_again(tmp_path, text, fix):
+def test_a_check_that_has_no_effect_is_repaired_and_not_asked_for_again(screen, tmp_path, text, subject):
     (tmp_path / "lb.conf").write_text(text)
     results = check(tmp_path, zones={"a": {"control-plane": 3}}, endpoint=None, **{"from": ["lb.conf"]})
-    fixes = [each.what.replace(f"{tmp_path}/", "") for problem in diagnose(results).problems for each in problem.fixes]
-    assert any(what.startswith(fix) for what in fixes)
+    fixes = [each.what for problem in diagnose(results).problems for each in problem.fixes]
     assert (text is HAPROXY) == any("let the endpoint check" in what for what in fixes)
+    screen(*fixes, match=subject)
 
 
 @pytest.mark.parametrize("options", ["check", "check check-ssl verify none"])

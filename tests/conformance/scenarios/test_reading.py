@@ -1,5 +1,7 @@
 """Scenario files: what people write is read as they mean it, or rejected with the field and its line."""
 
+import re
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -22,88 +24,81 @@ def written(folder: Path, text: str | bytes) -> str:
     return str(path)
 
 
-@pytest.mark.parametrize(
-    ("text", "problem"),
-    [
-        ("", ": expected keys and values, got nothing"),
-        ("[]", ": expected keys and values, got []"),
-        ("x" * 80, f": expected keys and values, got '{'x' * 59}...'"),
-        ("expected: holds", ": expected the key system, there is none"),
-        ("system: register\nproperty: reads_a_write", ":2: property: expected `expected: violated` "),
-        ("system: raft\nbugs: [vote_granted_twise]", "got 'vote_granted_twise', did you mean vote_granted_twice"),
-        (
-            "system: failover\nbugs:\n- controller-stale-leader\n- vote_granted_twice",
-            ":4: bugs[1]: expected a bug of the system failover (`kubeproof bugs --list` lists all), "
-            "got 'vote_granted_twice', a bug of raft",
-        ),
-        (OWN + "system: [", ":6: "),
-        (OWN + "colour: green\n", ":6: colour: expected one of system, expected, size, "),
-        (OWN + "propery: x\n", "did you mean property?"),
-        (OWN.replace("register", "rafft"), ":1: system: expected one of "),
-        (OWN.replace("register", "rafft"), "got 'rafft', did you mean raft?"),
-        (OWN.replace("servers", "server"), ":3: size.server: expected one of servers, clients, did you mean servers?"),
-        (OWN.replace("servers: 1", "servers: many"), ":3: size.servers: expected a number, got 'many'"),
-        (OWN.replace("servers: 1", "servers: true"), ":3: size.servers: expected a number, got True"),
-        (OWN.replace("servers: 1", "servers: 0"), ":3: size.servers: expected 1 to "),
-        (OWN.replace("servers: 1", "servers: 99999999999999999999999"), ":3: size.servers: expected 1 to "),
-        (
-            OWN.replace("holds", "hold"),
-            ":5: expected: expected one of holds, violated, ",
-        ),
-        (OWN + "refines: [raft, paxos]\n", ":6: refines[1]: expected one of raft, "),
-        (OWN + "bugs: [no_fencing]\n", ":6: bugs: expected none for the system register"),
-        (OWN + "faults: [no_fencing]\n", ":6: bugs: expected none for the system register"),
-        (OWN + "node: python my_raft.py\n", ":6: node: expected one of reference, "),
-        (VIOLATED + "bug: {control: {masters: 1}}\n", ":6: bug.control.masters: expected one of servers, clients"),
-        (VIOLATED + "bug: {control: {servers: true}}\n", ":6: bug.control.servers: expected a number, got True"),
-        (VIOLATED + "bug: {refused_by: {paxos: prepare}}\n", ":6: bug.refused_by.paxos: expected one of raft, "),
-        (OWN + "distinct:\n- {size: {client: 3}, states: 1}\n", ":7: distinct[0].size.client: expected one of servers, clients"),
-        (OWN + "distinct:\n- {size: {}}\n", ":7: distinct[0]: expected the key states, there is none"),
-    ],
-)
-def test_an_error_names_the_field_and_its_line(tmp_path: Path, text: str, problem: str) -> None:
-    path = written(tmp_path, text)
+def reject(folder: Path, text: str | bytes, place: str, fact: str = "") -> str:
+    """Return the error for a file, which must be about this place in it. Long lists of known names are cut."""
+    path = written(folder, text)
     with pytest.raises(InvalidInput) as rejected:
         load(path)
-    assert problem in str(rejected.value).replace(path, "", 1) or str(rejected.value).startswith(path + problem)
+    assert str(rejected.value).startswith(f"{path}{place}: ")
+    assert fact in str(rejected.value).removeprefix(path)
+    return re.sub(r"((?:[\w.-]+, ){3})(?:[\w.-]+, ){5,}[\w.-]+", r"\1...", str(rejected.value))
 
 
-@pytest.mark.parametrize(
-    ("text", "problem"),
-    [
-        (OWN + "system: raft\n", ":6: system: expected this key once, it is on line 1 already"),
-        (OWN.replace("  clients: 2", "  servers: 2"), ":4: size.servers: expected this key once, it is on line 3 already"),
-        (OWN.replace("2", "010"), ":4: size.clients: expected a decimal number, got 010"),
-        (OWN.replace("2", "1:30"), ":4: size.clients: expected a decimal number, got 1:30"),
-        (OWN.replace("2", "1:30.5"), ":4: size.clients: expected a decimal number, got 1:30.5"),
-    ],
-)
-def test_what_yaml_would_silently_change_is_an_error(tmp_path: Path, text: str, problem: str) -> None:
-    path = written(tmp_path, text)
-    with pytest.raises(InvalidInput) as rejected:
-        load(path)
-    assert str(rejected.value) == path + problem
+WRONG = {
+    "empty": ("", ""),
+    "a list": ("[]", ""),
+    "a long word": ("x" * 80, "", f"'{'x' * 59}...'"),
+    "no system": ("expected: holds", "", "key system"),
+    "a property that holds": ("system: register\nproperty: reads_a_write", ":2: property"),
+    "a misspelt bug": ("system: raft\nbugs: [vote_granted_twise]", ":2: bugs[0]", "mean vote_granted_twice"),
+    "a foreign bug": ("system: failover\nbugs:\n- controller-stale-leader\n- vote_granted_twice", ":4: bugs[1]", "of raft"),
+    "an open list": (OWN + "system: [", ":6"),
+    "an unknown key": (OWN + "colour: green\n", ":6: colour"),
+    "a misspelt key": (OWN + "propery: x\n", ":6: propery", "mean property?"),
+    "a misspelt system": (OWN.replace("register", "rafft"), ":1: system", "mean raft?"),
+    "a misspelt size": (OWN.replace("servers", "server"), ":3: size.server", "mean servers?"),
+    "a word as a size": (OWN.replace("servers: 1", "servers: many"), ":3: size.servers"),
+    "a boolean as a size": (OWN.replace("servers: 1", "servers: true"), ":3: size.servers"),
+    "too small a size": (OWN.replace("servers: 1", "servers: 0"), ":3: size.servers"),
+    "too large a size": (OWN.replace("servers: 1", "servers: 99999999999999999999999"), ":3: size.servers"),
+    "a misspelt verdict": (OWN.replace("holds", "hold"), ":5: expected"),
+    "an unknown specification": (OWN + "refines: [raft, paxos]\n", ":6: refines[1]"),
+    "bugs of a system without any": (OWN + "bugs: [no_fencing]\n", ":6: bugs"),
+    "the same as faults": (OWN + "faults: [no_fencing]\n", ":6: bugs"),
+    "a command as a node": (OWN + "node: python my_raft.py\n", ":6: node"),
+    "an unknown size of a control": (VIOLATED + "bug: {control: {masters: 1}}\n", ":6: bug.control.masters"),
+    "a boolean in a control": (VIOLATED + "bug: {control: {servers: true}}\n", ":6: bug.control.servers"),
+    "an unknown specification of a bug": (VIOLATED + "bug: {refused_by: {paxos: prepare}}\n", ":6: bug.refused_by.paxos"),
+    "an unknown size of a count": (OWN + "distinct:\n- {size: {client: 3}, states: 1}\n", ":7: distinct[0].size.client"),
+    "a count without states": (OWN + "distinct:\n- {size: {}}\n", ":7: distinct[0]"),
+}
 
 
-@pytest.mark.parametrize(
-    ("text", "problem"),
-    [
-        (OWN + "x: &a [1]\ny: *a\n", ":7: expected YAML: aliases are not used here"),
-        ("a: &a [x, x]\n" + "".join(f"{b}: &{b} [*{a}, *{a}]\n" for a, b in zip("abcdefgh", "bcdefghi", strict=True)), ":2: "),
-        ("!!python/object/apply:os.system ['true']", ":1: expected YAML: "),
-        ("a: 1\n---\nb: 2\n", ":2: expected one YAML document, but a second one starts here"),
-        ("{}\n{}\n", ":2: expected YAML: this line does not continue the value before it"),
-        ("\x00", ":1: expected YAML: found a NUL byte"),
-        ("x" * (2 << 20), ": expected at most "),
-        ("[" * 100_000, ": expected YAML, got too deeply nested values"),
-        (OWN.encode() + b"# caf\xe9\n", ": expected YAML: "),
-    ],
-)
-def test_hostile_files_are_rejected(tmp_path: Path, text: str | bytes, problem: str) -> None:
-    path = written(tmp_path, text)
-    with pytest.raises(InvalidInput) as rejected:
-        load(path)
-    assert str(rejected.value).startswith(path + problem)
+@pytest.mark.parametrize("case", WRONG.values(), ids=WRONG)
+def test_an_error_names_the_field_and_its_line(screen, tmp_path: Path, case: tuple) -> None:
+    screen(reject(tmp_path, *case))
+
+
+AMBIGUOUS = {
+    "a repeated key": (OWN + "system: raft\n", ":6: system", "line 1"),
+    "a repeated size": (OWN.replace("  clients: 2", "  servers: 2"), ":4: size.servers", "line 3"),
+    "octal": (OWN.replace("2", "010"), ":4: size.clients", "decimal"),
+    "base 60": (OWN.replace("2", "1:30"), ":4: size.clients", "decimal"),
+    "base 60 with a fraction": (OWN.replace("2", "1:30.5"), ":4: size.clients", "decimal"),
+}
+
+
+@pytest.mark.parametrize("case", AMBIGUOUS.values(), ids=AMBIGUOUS)
+def test_what_yaml_would_silently_change_is_an_error(screen, tmp_path: Path, case: tuple) -> None:
+    screen(reject(tmp_path, *case))
+
+
+HOSTILE = {
+    "an alias": (OWN + "x: &a [1]\ny: *a\n", ":7", "aliases"),
+    "nested aliases": ("a: &a [x, x]\n" + "".join(f"{b}: &{b} [*{a}, *{a}]\n" for a, b in pairwise("abcdefghi")), ":2"),
+    "a tag of Python": ("!!python/object/apply:os.system ['true']", ":1", "YAML"),
+    "two documents": ("a: 1\n---\nb: 2\n", ":2"),
+    "two values": ("{}\n{}\n", ":2"),
+    "NUL": ("\x00", ":1", "NUL"),
+    "too long": ("x" * (2 << 20), "", "at most"),
+    "too deep": ("[" * 100_000, "", "nested"),
+    "Latin-1": (OWN.encode() + b"# caf\xe9\n", "", "YAML"),
+}
+
+
+@pytest.mark.parametrize("case", HOSTILE.values(), ids=HOSTILE)
+def test_hostile_files_are_rejected(screen, tmp_path: Path, case: tuple) -> None:
+    screen(reject(tmp_path, *case))
 
 
 @pytest.mark.parametrize(

@@ -148,6 +148,10 @@ def live_a_life(log):
     return log
 
 
+def get_first_clause(result):
+    return result.message.partition(";")[0]
+
+
 def get_claims(result):
     return "\n".join(result.get_details(CheckDetails).claims)
 
@@ -156,13 +160,13 @@ def get_remarks(result):
     return "\n".join(result.get_details(CheckDetails).remarks)
 
 
-def test_a_right_run_holds_and_names_the_decisions_that_it_never_took(design):
+def test_a_right_run_holds_and_names_the_decisions_that_it_never_took(screen, design):
     result = check_log(design, live_a_life(live_a_life(AuditLog())).events)
     details = result.get_details(CheckDetails)
     assert result.verdict is Verdict.HOLDS, result.message
     assert details.actions == {"allocate": 2, "link": 2, "release": 2, "hold": 0, "finish": 0}
     assert details.properties == {"follows_specification": Verdict.HOLDS, "one_claim_per_address": Verdict.HOLDS}
-    assert "never took the decisions hold and finish" in get_remarks(result)
+    screen(get_remarks(result), match="hold and finish")
 
 
 def omit_finalizer(log):
@@ -210,27 +214,27 @@ def finish_without_a_live_read(log):
 
 
 MISTAKES = {
-    omit_finalizer: "allocate, but the write does not set protected to True",
-    omit_precondition: "link, but the request has no precondition on the UID",
-    send_a_uid_that_is_ignored: "link, but the API server ignores the UID",
-    release_early: "release, but claim has not left the store",
-    release_with_only_a_uid: "release, but the request has no resourceVersion",
-    link_the_record_of_a_predecessor: "link, but its guard record.owner == claim.uid does not hold",
-    change_a_further_field: "link, but the write also changes size",
-    delete_a_claim: "no decision of a controller deletes a Claim",
-    apply_a_record: "allocate, but the request is a patch",
-    finish_without_a_live_read: "finish, but a live read would have found a Record",
+    omit_finalizer: "allocate, but .* protected",
+    omit_precondition: "link, but .* no precondition",
+    send_a_uid_that_is_ignored: "link, but .* ignores",
+    release_early: "release, but claim",
+    release_with_only_a_uid: "release, but .* resourceVersion",
+    link_the_record_of_a_predecessor: "link, but .* record.owner == claim.uid",
+    change_a_further_field: "link, but .* size",
+    delete_a_claim: "no decision .* Claim",
+    apply_a_record: "allocate, but .* patch",
+    finish_without_a_live_read: "finish, but .* Record",
 }
 
 
 @pytest.mark.parametrize("mistake", MISTAKES, ids=lambda mistake: mistake.__name__)
-def test_a_wrong_write_is_reported_with_the_nearest_decision(design, mistake):
+def test_a_wrong_write_is_reported_with_the_nearest_decision(screen, design, mistake):
     log = AuditLog()
     mistake(log)
     result = check_log(design, log.events)
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "follows_specification")
-    assert MISTAKES[mistake] in result.message
     assert result.get_details(CheckDetails).line == len(log.events)
+    screen(get_first_clause(result), match=MISTAKES[mistake])
 
 
 def test_a_stale_cache_is_no_mistake(design):
@@ -256,17 +260,17 @@ def test_a_race_that_the_design_allows_violates_its_property(design):
     }
 
 
-def test_a_user_is_never_blamed_for_a_write_but_can_make_a_property_false(design):
+def test_a_user_is_never_blamed_for_a_write_but_can_make_a_property_false(screen, design):
     log = AuditLog()
     link(log, allocate(log)[0])
     log.patch(USER, log.create(USER, "Claim", "mail"), {"status": {"address": "10.0.0.1"}})
     result = check_log(design, log.events)
     assert result.property == "one_claim_per_address"
     assert result.get_details(CheckDetails).properties["follows_specification"] is Verdict.HOLDS
-    assert "does not cover line 6: alice (kubectl) changes address of Claim mail" in get_remarks(result)
+    screen(get_remarks(result), match="line 6: alice .* address of Claim mail")
 
 
-def test_writes_outside_the_design_are_counted(design):
+def test_writes_outside_the_design_are_counted(screen, design):
     log = AuditLog()
     claim, _ = allocate(log)
     log.create(OPERATOR, "Record", "web-x7k2p")
@@ -275,7 +279,7 @@ def test_writes_outside_the_design_are_counted(design):
     remarks = get_remarks(check_log(design, log.events))
     assert "1 of records.shop.example" in remarks
     assert "1 of configmaps" in remarks
-    assert "1 write of the operator changed no field" in remarks
+    screen(remarks, match="1 write .* no field")
 
 
 def test_an_apply_needs_a_decision_that_patches_all_its_fields(design):
@@ -302,11 +306,11 @@ def test_an_owner_may_have_an_irregular_plural(design):
     assert check_log(design, events).verdict is Verdict.HOLDS
 
 
-def test_a_wrong_path_is_named_and_lets_no_invariant_about_its_field_hold(design):
+def test_a_wrong_path_is_named_and_lets_no_invariant_about_its_field_hold(screen, design):
     edit(design, "status.address", "status.adress")
     result = check_log(design, live_a_life(AuditLog()).events)
     assert "one_claim_per_address" in result.get_details(CheckDetails).not_judged
-    assert "no object had a value for Claim.address" in get_remarks(result)
+    screen(get_remarks(result), match="Claim.address")
 
 
 @pytest.mark.parametrize("options", [{}, {"cache_lag_s": 5}, {"forbidden": ["one_claim_per_address"]}])
@@ -329,13 +333,13 @@ def test_a_file_that_is_no_audit_log_is_blamed_and_not_the_design(design, text, 
     assert words in result.message
 
 
-def test_a_log_without_the_resources_of_the_design_is_named_with_a_fix(design):
+def test_a_log_without_the_resources_of_the_design_is_named_with_a_fix(screen, design):
     done = commands.run(["check", str(EXAMPLES / "expiry/audit.log.gz"), "--spec", str(design)], design.parent)
     first, fix, *_ = done.stdout.splitlines()
     assert done.returncode == 2
-    assert first.startswith("UNKNOWN  the log has no request for claims.shop.example or records.shop.example, so")
-    assert fix.startswith("  fix:  check an audit log of a time")
     assert "met these assumptions" not in done.stdout
+    screen(first, match="^UNKNOWN .* claims.shop.example or records.shop.example")
+    screen(fix, match="fix:")
 
 
 def test_misspelt_resources_are_compared_with_those_that_the_operator_writes(design):
@@ -344,9 +348,9 @@ def test_misspelt_resources_are_compared_with_those_that_the_operator_writes(des
     assert "records.shop.example" in gap.doubts[0].fixes[-1]
 
 
-def test_a_kind_without_any_object_is_named(design):
+def test_a_kind_without_any_object_is_named(screen, design):
     edit(design, "ip-{name}", "ip_{name}")
-    assert "no object was recognized as Record" in get_remarks(check_log(design, live_a_life(AuditLog()).events))
+    screen(get_remarks(check_log(design, live_a_life(AuditLog()).events)), match="no object .* Record")
 
 
 def test_a_log_without_a_write_of_the_operator_does_not_hold(design):
@@ -356,19 +360,19 @@ def test_a_log_without_a_write_of_the_operator_does_not_hold(design):
     assert "manger" in result.message
 
 
-def test_without_a_sender_the_operator_is_whoever_takes_its_decisions(design):
+def test_without_a_sender_the_operator_is_whoever_takes_its_decisions(screen, design):
     edit(design, ', sender="manager"', "")
     log = AuditLog()
     omit_precondition(log)
     result = check_log(design, log.events)
     assert result.verdict is Verdict.VIOLATED
-    assert f"assumed: the operator is {OPERATOR[0]}" in get_remarks(result)
+    screen(get_remarks(result), match=f"assumed: .*{OPERATOR[0]}")
 
     log = AuditLog()
     omit_finalizer(log)
     result = check_log(design, log.events)
     assert result.verdict is Verdict.UNKNOWN
-    assert "give it a `sender`" in result.message
+    screen(get_first_clause(result), match="`sender`")
 
 
 @pytest.mark.parametrize(("client", "verdict"), [("tokens-controller", Verdict.VIOLATED), ("other", Verdict.HOLDS)])
@@ -401,14 +405,14 @@ def test_a_log_that_starts_midway_leaves_open_only_the_older_objects(design):
     assert check_log(design, log.events[start:]).verdict is Verdict.VIOLATED
 
 
-def test_missing_bodies_hide_no_missing_precondition_of_another_write(design):
+def test_missing_bodies_hide_no_missing_precondition_of_another_write(screen, design):
     log = AuditLog()
     link(log, allocate(log)[0])
     link(log, allocate(log, "mail", "10.0.0.2")[0], "10.0.0.2", precondition=None)
     events = [drop_bodies(event) if event["objectRef"]["resource"] == "records" else event for event in log.events]
     result = check_log(design, events[:4])
     assert result.verdict is Verdict.UNKNOWN
-    assert "the logs lack the bodies of records.shop.example" in result.message
+    screen(get_first_clause(result), match="bodies of records.shop.example")
     assert check_log(design, events).verdict is Verdict.VIOLATED
 
 
@@ -479,7 +483,7 @@ def test_a_deletion_may_have_preceded_a_write_that_another_server_has_logged_ear
     assert check_against(str(design), files, None, Limits()).verdict is Verdict.UNKNOWN
 
 
-def test_a_field_without_a_path_leaves_open_only_the_writes_of_its_kind(design):
+def test_a_field_without_a_path_leaves_open_only_the_writes_of_its_kind(screen, design):
     edit(design, '"status.address"', '""')
     log = AuditLog()
     claim, _ = allocate(log)
@@ -487,33 +491,33 @@ def test_a_field_without_a_path_leaves_open_only_the_writes_of_its_kind(design):
     link(log, claim)
     result = check_log(design, log.events)
     assert result.verdict is Verdict.UNKNOWN
-    assert "the design gives no path for Claim.address" in result.message
+    screen(get_first_clause(result), match="path for Claim.address")
     log.create(OPERATOR, "Record", "ip-10.0.0.2", own(claim))
     assert check_log(design, log.events).verdict is Verdict.VIOLATED
 
 
-def test_guards_about_an_external_resource_are_named_and_cause_no_gap(design):
+def test_guards_about_an_external_resource_are_named_and_cause_no_gap(screen, design):
     edit(design, "do.missing(Record, live=True, owner=claim)", "do.missing(Bucket, live=True, name=claim.name)")
     edit(design, "Record.finalizer", 'Bucket = design.external("Bucket")\nRecord.finalizer')
     log = AuditLog()
     finish_without_a_live_read(log)
     result = check_log(design, log.events)
     assert result.verdict is Verdict.HOLDS
-    assert "these counts also include 1 write with guards that could not be checked" in get_claims(result)
     assert "several decisions" not in get_claims(result)
-    assert "the guards of 1 write that are about resources outside the cluster" in get_remarks(result)
+    for text in get_claims(result), get_remarks(result):
+        screen(text, match="1 write with guards|guards of 1 write")
 
 
 @pytest.mark.parametrize("has_twin", [False, True])
-def test_a_result_says_if_it_counts_a_write_for_several_decisions(design, has_twin):
+def test_a_result_says_if_it_counts_a_write_for_several_decisions(screen, design, has_twin):
     twin = "@design.controller\ndef retry(do):\n    do.create(Record, name=do.any(Address), owner=do.get(Claim), protected=True)"
     design.write_text(ADDRESSES + twin if has_twin else ADDRESSES)
     log = AuditLog()
     allocate(log)
     result = check_log(design, log.events)
     assert sum(result.get_details(CheckDetails).actions.values()) == (2 if has_twin else 1)
-    assert "explains 1 write of the operator" in get_claims(result)
-    assert ("a write that fits several decisions counts for each" in get_claims(result)) is has_twin
+    assert ("several decisions" in get_claims(result)) is has_twin
+    screen(get_claims(result), match="explains 1 write ")
 
 
 # ---- Secrets, and decisions with several writes
@@ -579,26 +583,30 @@ def test_a_decision_goes_on_only_after_its_own_write_and_only_once(design, sende
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "problem"),
+    ("old", "new", "place"),
     [
-        ('"claims.shop.example"', '"Claim"', "design.py:6: Claim: resource: expected a plural"),
-        ('"status.address"', '"status..address"', "design.py:6: Claim: address: expected a path"),
-        ('"ip-{name}"', '"ip-{address}"', "design.py:10: Record: template: expected a text with {name}"),
-        ('template="ip-{name}"', 'selector="a b"', "design.py:10: Record: selector: expected a label selector"),
-        ('"records.shop.example", template="ip-{name}"', '"claims.shop.example"', "tells its objects from those of Claim"),
+        ('"claims.shop.example"', '"Claim"', "design.py:6: Claim: resource: "),
+        ('"status.address"', '"status..address"', "design.py:6: Claim: address: "),
+        ('"ip-{name}"', '"ip-{address}"', "design.py:10: Record: template: "),
+        ('template="ip-{name}"', 'selector="a b"', "design.py:10: Record: selector: "),
+        ('"records.shop.example", template="ip-{name}"', '"claims.shop.example"', "design.py:10: Record: "),
     ],
+    ids=["resource", "path", "template", "selector", "shared resource"],
 )
-def test_a_mistake_in_the_mapping_is_invalid(design, old, new, problem):
+def test_a_mistake_in_the_mapping_is_invalid(screen, design, old, new, place):
     edit(design, old, new)
     result = check_log(design, AuditLog().events)
     assert result.verdict is Verdict.INVALID
-    assert problem in result.message
+    assert place in result.message
+    screen(result.message)
 
 
-def test_a_design_needs_a_resource(design):
+def test_a_design_needs_a_resource(screen, design):
     log = write_log(design.with_name("audit.log"), AuditLog().events)
     design.write_text(PASSWORDS.replace(', resource="databases.shop.example"', "").replace('resource="secrets", ', ""))
-    assert "expected kinds with a resource" in check_against(str(design), [log], None, Limits()).message
+    result = check_against(str(design), [log], None, Limits())
+    assert result.verdict is Verdict.INVALID
+    screen(result.message)
 
 
 # ---- the log of a real API server

@@ -1,6 +1,7 @@
 """The users' steps of a design, and its samples. The reference's API server is the oracle: each step is sent to it."""
 
 import json
+import re
 from base64 import b64decode
 from random import Random
 
@@ -347,26 +348,23 @@ def test_a_decision_creates_an_object_without_the_declared_fields_that_it_does_n
 
 
 @pytest.mark.parametrize(
-    ("hints", "says"),
-    [
-        ("x-values: {f: [blue]}", "x-values: expected `users=` for the field f"),
-        ("x-only: {data.colour: [blue]}", "x-only: expected `users=` for the field f"),
-        ("x-fixed: true\nx-values: {data.size: [big]}", "x-values: expected no values for data.size"),
-    ],
+    "hints", ["x-values: {f: [blue]}", "x-only: {data.colour: [blue]}", "x-fixed: true\nx-values: {data.size: [big]}"]
 )
-def test_values_that_no_user_would_write_are_invalid(tmp_path, hints, says):
-    with pytest.raises(InvalidInput, match=says):
+def test_values_that_no_user_would_write_are_invalid(screen, tmp_path, hints):
+    with pytest.raises(InvalidInput, match=r"x-(values|only): ") as raised:
         Cluster(tmp_path, declare("configmaps", "Text", "data.colour", users=""), f"{MAP}{hints}\n")
+    screen(str(raised.value))
 
 
-def test_an_absent_sample_that_users_cannot_create_is_invalid(tmp_path):
-    with pytest.raises(InvalidInput, match='x-absent: expected "create" in the `users=` of Map'):
+def test_an_absent_sample_that_users_cannot_create_is_invalid(screen, tmp_path):
+    with pytest.raises(InvalidInput, match="x-absent: ") as raised:
         Cluster(tmp_path, 'design.kind("Map", resource="configmaps", users=["delete"])', MAP + "x-absent: true\n")
+    screen(str(raised.value))
 
 
-def test_no_sample_is_advised_for_what_the_controller_creates(tmp_path):
+def test_no_sample_is_advised_for_what_the_controller_creates(screen, tmp_path):
     cluster = Cluster(tmp_path, declare_creation('name="m"').replace("design.user", "design.controller"))
-    assert cluster.users.advise_on_samples(["configmaps", "pods"]).endswith("watches pods, of which there is no sample")
+    screen(cluster.users.advise_on_samples(["configmaps", "pods"]), match="watches pods, ")
 
 
 def test_a_kind_without_a_sample_gets_a_bare_one_or_advice(tmp_path):
@@ -407,52 +405,51 @@ def test_samples_are_read_as_kubectl_saves_them_from_another_cluster(tmp_path):
     )
 
 
-@pytest.mark.parametrize(
-    ("samples", "line", "says"),
-    [
-        (MAP + "x-absnet: true\n", 5, "x-absnet: expected one of the hints"),
-        (MAP + "x-fixed: 3\n", 5, "x-fixed: expected true or false, got 3"),
-        (MAP + "x-absent: true\nx-fixed: true\n", 6, "expected only one of"),
-        (MAP + "x-values: [a]\n", 5, "x-values: expected a map"),
-        (MAP + "x-values:\n  g: [a]\n", 6, "x-values.g: expected a field of the design (f), or a path in a ConfigMap"),
-        (MAP + "x-values:\n  metadata.name: [a]\n", 6, "expected a field of the design"),
-        (MAP + "x-values:\n  f: blue\n", 6, "x-values.f: expected a list of values"),
-        (MAP + "x-values:\n  immutable: [maybe]\n", 6, "x-values.immutable: "),
-        (MAP + "x-values: {f: [a]}\nx-only: {f: [b]}\n", 6, "x-only: expected data.colour in only one of"),
-        (MAP + "x-with:\n  f: 1\n", 6, "x-with.f: expected a merge patch"),
-        (MAP + "x-with:\n  f: {dato: {a: b}}\n", 6, "dato"),
-        (MAP + "x-with:\n  f: {metadata: {name: other}}\n", 6, "keeps the kind and the name"),
-        (MAP + "---\n" + MAP, 8, "metadata.name: expected a name that no other sample has"),
-        (MAP.replace("data", "dato").replace("metadato", "metadata"), 4, "dato"),
-        (MAP.replace("ConfigMap", "ConfigMop"), 2, "kind: expected a kind of v1"),
-        (MAP.replace("v1", "example.com/v1"), 2, "kind: expected a built-in kind"),
-        (MAP.replace("{name: m}", "{}"), 3, "metadata.name: expected a name"),
-        (
-            MAP.replace("name: m", "name: m, ownerReferences: [{apiVersion: v1, kind: Pod, name: q}]"),
-            3,
-            "expected the kind and name",
-        ),
-        (JOB.replace("Never", "Always"), 4, "spec.template.spec.restartPolicy: expected a value that the API server accepts"),
-        (JOB.replace("Never", "Always") + "x-absent: true\n", 4, "spec.template.spec.restartPolicy: expected a value"),
-        (NODE + "status:\n  addresses: 4\n", 5, "status.addresses"),
-        ("a: [\n", 2, "expected JSON or YAML"),
-    ],
-)
-def test_a_bad_sample_gets_one_line_with_its_place(tmp_path, samples, line, says):
+BAD_SAMPLES = {
+    "a misspelt hint": (MAP + "x-absnet: true\n", 5, "x-absnet"),
+    "a hint that is no boolean": (MAP + "x-fixed: 3\n", 5, "x-fixed"),
+    "absent and fixed": (MAP + "x-absent: true\nx-fixed: true\n", 6, "x-fixed"),
+    "values that are no map": (MAP + "x-values: [a]\n", 5, "x-values"),
+    "values of an unknown field": (MAP + "x-values:\n  g: [a]\n", 6, "x-values.g"),
+    "values of the name": (MAP + "x-values:\n  metadata.name: [a]\n", 6, "x-values.metadata.name"),
+    "values that are no list": (MAP + "x-values:\n  f: blue\n", 6, "x-values.f"),
+    "values of another type": (MAP + "x-values:\n  immutable: [maybe]\n", 6, "x-values.immutable"),
+    "a field in two hints": (MAP + "x-values: {f: [a]}\nx-only: {f: [b]}\n", 6, "x-only"),
+    "a patch that is no map": (MAP + "x-with:\n  f: 1\n", 6, "x-with.f"),
+    "a patch of an unknown field": (MAP + "x-with:\n  f: {dato: {a: b}}\n", 6, "x-with.f"),
+    "a patch of the name": (MAP + "x-with:\n  f: {metadata: {name: other}}\n", 6, "x-with.f"),
+    "a repeated name": (MAP + "---\n" + MAP, 8, "metadata.name"),
+    "an unknown field": (MAP.replace("data", "dato").replace("metadato", "metadata"), 4, "dato"),
+    "an unknown kind": (MAP.replace("ConfigMap", "ConfigMop"), 2, "kind"),
+    "a custom kind": (MAP.replace("v1", "example.com/v1"), 2, "kind"),
+    "no name": (MAP.replace("{name: m}", "{}"), 3, "metadata.name"),
+    "no owner": (
+        MAP.replace("name: m", "name: m, ownerReferences: [{apiVersion: v1, kind: Pod, name: q}]"),
+        3,
+        "ownerReferences",
+    ),
+    "a rejected value": (JOB.replace("Never", "Always"), 4, "spec.template.spec.restartPolicy"),
+    "the same if absent": (JOB.replace("Never", "Always") + "x-absent: true\n", 4, "spec.template.spec.restartPolicy"),
+    "a wrong status": (NODE + "status:\n  addresses: 4\n", 5, "status.addresses"),
+    "no YAML": ("a: [\n", 2, "YAML"),
+}
+
+
+@pytest.mark.parametrize(("samples", "line", "field"), BAD_SAMPLES.values(), ids=BAD_SAMPLES)
+def test_a_bad_sample_gets_one_line_with_its_place(screen, tmp_path, samples, line, field):
     with pytest.raises(InvalidInput) as raised:
         Cluster(tmp_path, declare("configmaps", "Text", "data.colour"), samples)
     assert str(raised.value).startswith(f"{tmp_path / 'design.yaml'}:{line}: ")
-    assert says in str(raised.value)
+    assert field in str(raised.value).partition(f":{line}: ")[2]
     assert "\n" not in str(raised.value)
+    screen(re.sub("YAML: .*", "YAML: ...", str(raised.value)))  # PyYAML has other words without libyaml.
 
 
 @pytest.mark.parametrize(
-    ("resource", "path", "says"),
-    [
-        ("jobs", "spec.suspend", r"design\.py:4: Thing: resource: expected a built-in one"),
-        ("jobs.batch", "spec.suspended", r"design\.py:5: Thing\.f: expected a path in a Job, got 'spec\.suspended'"),
-    ],
+    ("resource", "path", "place"),
+    [("jobs", "spec.suspend", "4: Thing: resource"), ("jobs.batch", "spec.suspended", "5: Thing.f")],
 )
-def test_a_resource_or_path_that_does_not_exist_is_invalid(tmp_path, resource, path, says):
-    with pytest.raises(InvalidInput, match=says):
+def test_a_resource_or_path_that_does_not_exist_is_invalid(screen, tmp_path, resource, path, place):
+    with pytest.raises(InvalidInput, match=f"design.py:{place}: ") as raised:
         Cluster(tmp_path, declare(resource, "bool", path))
+    screen(str(raised.value))

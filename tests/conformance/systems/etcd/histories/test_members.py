@@ -1,6 +1,7 @@
 """What a Run of etcd says about its members: that they keep running, and which member and fault a finding follows."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -47,10 +48,10 @@ def check(folder: Path, events: Events, source: str = RECORDER) -> dict[str, Any
 STARTED = event("start", "m1") + put("a", 2) + put("b", 3)
 
 
-def test_a_member_that_exits_by_itself_is_the_main_violation(tmp_path: Path) -> None:
+def test_a_member_that_exits_by_itself_is_the_main_violation(screen, tmp_path: Path) -> None:
     result = check(tmp_path, STARTED + put("c", 3) + event("panic", "m1", reason="panic: page 7 is already freed"))
     assert [violation["property"] for violation in result["violations"]][:2] == ["members_run", "linearizable"]
-    assert result["violations"][0]["message"].startswith("m1 has exited by itself: panic: page 7 is already freed")
+    screen(result["violations"][0]["message"], match="^m1 .*: panic: page 7 is already freed")
 
 
 @pytest.mark.parametrize(
@@ -92,20 +93,26 @@ def list_conflicts(folder: Path, events: Events) -> list[str]:
     return [violation["message"] for violation in violations if violation["property"] == "linearizable"]
 
 
-def test_each_kill_that_loses_a_write_is_one_conflict(tmp_path: Path) -> None:
+def list_falls(*messages: str) -> list[str]:
+    """Return each member that is said to have come back, with its revision and the higher one that it had before."""
+    return [" ".join(fall) for message in messages for fall in re.findall(r"(m\d) came back\D*(\d+)\D*(\d+)", message)]
+
+
+def test_each_kill_that_loses_a_write_is_one_conflict(screen, tmp_path: Path) -> None:
     events = STARTED + kill(moment="at a write") + put("c", 3) + put("d", 4) + get("b", 4) + kill() + put("e", 5)
     events += kill() + put("f", 4) + get("d", 4) + get("e", 4)
-    assert [message.partition(";")[0] for message in list_conflicts(tmp_path, events)] == [
-        "m1 came back from a kill at a write with revision 2, after it had returned 3",
-        "m1 came back from a kill with revision 3, after it had returned 5",
-    ]
+    first, second = list_conflicts(tmp_path, events)
+    assert list_falls(first, second) == ["m1 2 3", "m1 3 5"]
+    assert "at a write" in first
+    screen(first, second)
 
 
-def test_a_compaction_is_not_blamed_for_a_revision_that_falls_later(tmp_path: Path) -> None:
+def test_a_compaction_is_not_blamed_for_a_revision_that_falls_later(screen, tmp_path: Path) -> None:
     events = STARTED + call("DeleteRange", {"key": "b"}, 4, deleted=1) + call("Compact", {"revision": 4}, 4)
     [message] = list_conflicts(tmp_path, events + kill() + get("a", 2, 2) + put("c", 3) + get("c", 3, 3))
-    assert message.startswith("m1 came back from a kill with revision 2, after it had returned 4; ")
+    assert list_falls(message) == ["m1 2 4"]
     assert "compaction" not in message
+    screen(message)
 
 
 def test_a_wrong_compaction_hides_no_later_conflict_and_is_not_hidden(tmp_path: Path) -> None:
@@ -120,7 +127,7 @@ def test_conflicts_about_other_keys_are_independent_without_a_fault(tmp_path: Pa
     assert [message.split(" by ")[0] for message in list_conflicts(tmp_path, events)] == ["read a", "read c"]
 
 
-def test_a_member_that_has_diverged_is_one_conflict_and_hides_no_other(tmp_path: Path) -> None:
+def test_a_member_that_has_diverged_is_one_conflict_and_hides_no_other(screen, tmp_path: Path) -> None:
     events = STARTED + kill("m2")
     for revision in range(4, 64, 2):  # m2 has applied an entry twice.
         events += put(f"k{revision}", revision) + put(f"l{revision}", revision + 2, "m2") + get("z", revision + 1, member="m3")
@@ -129,11 +136,11 @@ def test_a_member_that_has_diverged_is_one_conflict_and_hides_no_other(tmp_path:
     events += kill("m3") + put("y", 64, "m3") + put("x", 65, "m3") + get("x", 65, member="m3")
     diverged, lost = list_conflicts(tmp_path, events)
     assert len(check(tmp_path, events)["violations"]) < 10
-    assert diverged.endswith("m2 gave this response, and the last fault before it was a kill of m2")
-    assert lost.endswith("m3 gave this response, and the last fault before it was a kill of m3")
+    screen(diverged, match="m2 gave .* kill of m2$")
+    screen(lost, match="m3 gave .* kill of m3$")
 
 
-def test_a_member_that_stays_diverged_hides_no_conflict_among_the_others(tmp_path: Path) -> None:
+def test_a_member_that_stays_diverged_hides_no_conflict_among_the_others(screen, tmp_path: Path) -> None:
     events = STARTED + kill("m2")
     for revision in range(4, 44, 2):  # m2 has applied an entry twice.
         events += put(f"k{revision}", revision) + put(f"l{revision}", revision + 2, "m2")
@@ -141,8 +148,8 @@ def test_a_member_that_stays_diverged_hides_no_conflict_among_the_others(tmp_pat
             events += event("pause", "m3") + event("resume", "m3") + get("k30", 29, member="m3")
         events += get("z", revision + 1, member="m3")
     diverged, stale = list_conflicts(tmp_path, events)
-    assert diverged.endswith("a kill of m2")
-    assert stale.endswith("m3 gave this response, and the last fault before it was a pause of m3")
+    screen(diverged, match="kill of m2$")
+    screen(stale, match="m3 gave .* pause of m3$")
 
 
 def test_a_search_for_further_conflicts_that_ends_early_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -161,27 +168,30 @@ def test_no_accepted_key_lets_a_panic_or_a_conflict_pass(tmp_path: Path) -> None
             assert check(tmp_path, STARTED + events)["verdict"] == "violated"
 
 
-def test_a_member_that_comes_back_behind_the_others_is_one_conflict(tmp_path: Path) -> None:
+def test_a_member_that_comes_back_behind_the_others_is_one_conflict(screen, tmp_path: Path) -> None:
     events = STARTED + get("b", 3, 3, "m2") + kill("m2") + put("c", 3, "m2")
     for revision in range(5, 45, 2):
         events += put(f"k{revision}", revision) + put(f"l{revision}", revision, "m2")
     [message] = list_conflicts(tmp_path, events)
-    assert message.startswith("m2 came back from a kill with revision 2, after it had returned 3; ")
+    assert list_falls(message) == ["m2 2 3"]
+    screen(message)
 
 
 @pytest.mark.parametrize(
     ("faults", "origin"),
     [
-        ([], "no fault was recorded before it"),
-        (event("pause", "m2", moment="long enough for a snapshot"), "was a pause of m2 long enough for a snapshot"),
-        (kill("m2") + event("move_leader", "m1", to="m3"), "a kill of m2, and last a transfer of the leadership from m1 to m3"),
-        (event("fault", "partition"), "the last fault before it was the fault partition"),
+        ([], "no fault"),
+        (event("pause", "m2", moment="long enough for a snapshot"), "pause of m2 long enough for a snapshot$"),
+        (kill("m2") + event("move_leader", "m1", to="m3"), "kill of m2, .* from m1 to m3$"),
+        (event("fault", "partition"), "partition$"),
     ],
+    ids=["none", "pause", "kill and transfer", "custom"],
 )
-def test_a_finding_of_a_watch_names_its_member_and_only_earlier_faults(tmp_path: Path, faults: Events, origin: str) -> None:
+def test_a_finding_of_a_watch_names_its_member_and_only_earlier_faults(
+    screen, tmp_path: Path, faults: Events, origin: str
+) -> None:
     [violation] = check(tmp_path, STARTED + watch(9, "m2") + faults + progress(3) + kill("m2"))["violations"]
-    assert "; m2 gave this response, and " in violation["message"]
-    assert violation["message"].endswith(origin)
+    screen(violation["message"], match=f"m2 gave .*{origin}")
 
 
 def deliver(key: str, revision: int) -> Events:
@@ -189,20 +199,20 @@ def deliver(key: str, revision: int) -> Events:
     return event("watch_response", "watcher-0", resp={"header": {"revision": revision}, "events": [{"kv": pair}]})
 
 
-def test_a_compaction_is_not_blamed_for_a_later_fall_after_another_conflict(tmp_path: Path) -> None:
+def test_a_compaction_is_not_blamed_for_a_later_fall_after_another_conflict(screen, tmp_path: Path) -> None:
     events = STARTED + kill() + put("c", 3) + kill() + put("d", 4) + call("Compact", {"revision": 4}, 4)
-    messages = list_conflicts(tmp_path, events + kill(moment="within a compaction") + put("e", 4))
-    assert [message.partition(";")[0] for message in messages] == [
-        "m1 came back from a kill with revision 2, after it had returned 3",
-        "m1 came back from a kill within a compaction with revision 3, after it had returned 4",
-    ]
+    first, second = list_conflicts(tmp_path, events + kill(moment="within a compaction") + put("e", 4))
+    assert list_falls(first, second) == ["m1 2 3", "m1 3 4"]
+    assert "within a compaction" in second
+    screen(first, second)
 
 
-def test_a_conflict_hides_no_later_loss_that_only_a_watch_shows(tmp_path: Path) -> None:
+def test_a_conflict_hides_no_later_loss_that_only_a_watch_shows(screen, tmp_path: Path) -> None:
     events = STARTED + get("b", 3) + watch(9) + progress(3) + watch(4) + deliver("c", 4)
     events += kill(moment="at a write") + get("a", 3, 2) + watch(9) + progress(3)
     messages = [violation["message"] for violation in check(tmp_path, events)["violations"]]
-    assert any("m1 came back from a kill at a write with revision 3, after it had returned 4" in each for each in messages)
+    assert "m1 3 4" in list_falls(*messages)
+    screen(*messages, match="at a write")
 
 
 def test_a_conflict_is_the_reason_why_expiries_are_not_checked(tmp_path: Path) -> None:
@@ -211,13 +221,13 @@ def test_a_conflict_is_the_reason_why_expiries_are_not_checked(tmp_path: Path) -
     assert check(tmp_path, events + get("b", 3))["not_judged"]["lease_kept"] == "no legal order of the operations"
 
 
-def test_a_compaction_that_was_rejected_and_cancels_a_watch_is_cited(tmp_path: Path) -> None:
+def test_a_compaction_that_was_rejected_and_cancels_a_watch_is_cited(screen, tmp_path: Path) -> None:
     rejected = event("invoke", "client-0", member="m2", op="Compact", req={"revision": 5})
     rejected += event("return", "client-0", err={"code": 11, "msg": "etcdserver: mvcc: required revision is a future revision"})
     canceled = watch(2) + event("watch_response", "watcher-0", resp={"canceled": True, "compact_revision": 5, "header": {}})
-    for events, fate in (([], "no client had requested"), (rejected, "the store has rejected on line 8")):
+    for events, fate in (([], "no client"), (rejected, "rejected on line 8")):
         [violation] = check(tmp_path, STARTED + events + canceled)["violations"]
-        assert violation["message"].startswith(f"a watch is canceled for a compaction at revision 5, which {fate};")
+        screen(violation["message"], match=f"revision 5, .*{fate}")
 
 
 @pytest.mark.parametrize(

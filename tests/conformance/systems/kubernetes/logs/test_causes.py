@@ -75,19 +75,16 @@ def test_a_long_error_keeps_its_end(tmp_path):
     assert (len(mark.error), mark.error.endswith(EXPIRED)) == (MAX_QUOTED, True)
 
 
-@pytest.mark.parametrize(
-    ("second", "sign"), [(98, f', and at 00:01:08 api reports a rejected certificate: "{EXPIRED}" (api.log:1)'), (2, "")]
-)
-def test_a_lost_lease_has_the_error_of_its_requests_and_a_nearby_sign(tmp_path, second, sign):
+@pytest.mark.parametrize(("second", "is_near"), [(98, True), (2, False)])
+def test_a_lost_lease_has_the_error_of_its_requests_and_a_nearby_sign(screen, tmp_path, second, is_near):
     logs = {
         "a": [(1, ACQUIRES), (99, f"{RETRIEVING}: Unauthorized"), (100, TIMES_OUT)],
         "api": [(second, f'"Unable to authenticate the request" err="{EXPIRED}"')],
     }
-    assert summarize(saved(tmp_path, logs, klog)) == [
-        "At 00:01:10 UTC, a fails to renew Lease kcm.",
-        "This affects Lease kube-system/kcm.",
-        f'The logs state the cause "Unauthorized"{sign}.',
-    ]
+    what, subject, why = summarize(saved(tmp_path, logs, klog))
+    assert ("00:01:10" in what, LOCK in subject, '"Unauthorized"' in why) == (True, True, True)
+    assert (f'"{EXPIRED}" (api.log:1)' in why) == is_near
+    screen(what, subject, why)
 
 
 @pytest.mark.parametrize(
@@ -130,11 +127,12 @@ def test_errors_change_no_verdict(tmp_path):
     ],
     ids=range(5),
 )
-def test_a_heartbeat_is_no_election(tmp_path, logger, text):
+def test_a_heartbeat_is_no_election(screen, tmp_path, logger, text):
     result = saved(tmp_path, {"kubelet": [(second, text) for second in (0, 7, 14, 21)]}, logger)
     [lane] = result.details.incident.lanes
     assert not lane.bands
-    assert (lane.marks[0].what, lane.marks[0].error) == ("kubelet cannot renew its heartbeat (4 times in 21.0 s)", REFUSED)
+    assert lane.marks[0].error == REFUSED
+    screen(lane.marks[0].what, match=r"heartbeat \(4 times in 21.0 s")
 
 
 @pytest.mark.parametrize("wrapper", ["file", "journal"])
@@ -194,13 +192,14 @@ def check_audit_log(folder, events, form="plain"):
 
 
 @pytest.mark.parametrize("form", AUDIT_FORMS)
-def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(tmp_path, form):
+def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(screen, tmp_path, form):
     axis = build_time_axis(check_audit_log(tmp_path, MOVED, form))
     lanes = {lane["name"]: [mark["kind"] for mark in lane["marks"]] for lane in axis["lanes"]}
     assert lanes == {name: ["drawn", "drawn", "wrong"] for name in ("mover at 192.0.2.1", "Deployment shop/web")}
     assert axis["sentences"][0]["diff"] == ["@@ from resourceVersion 1 to 4", '- spec.nodeName: "n1"', '+ spec.nodeName: "n2"']
-    assert axis["summary"][1:] == ["This affects Deployment shop/web.", "The logs state no cause."]
+    assert "Deployment shop/web" in axis["summary"][1]
     assert not axis["texts"]
+    screen(*axis["summary"][1:])
 
 
 def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
@@ -211,11 +210,11 @@ def test_a_violation_opens_the_report_even_if_its_log_is_gone(tmp_path):
     assert problem.places[0].line == 4
 
 
-def test_failed_requests_of_an_audit_log_are_quoted(tmp_path):
+def test_failed_requests_of_an_audit_log_are_quoted(screen, tmp_path):
     result = check_audit_log(tmp_path, [make_request(second, "patch", "web-5d-a", "", 403) for second in (1, 2)])
     what, _, why = summarize(result)
-    assert what == "At 23:59:31 UTC, ann cannot patch pod shop/web-5d-a: 403 Forbidden (2 such responses in 1.0 s)."
     assert FORBIDDEN in why
+    screen(what, match=r"23:59:31 .* ann .* shop/web-5d-a: 403 Forbidden \(2 ")
 
 
 def test_a_diff_follows_the_names_of_items_and_hides_secrets():
@@ -260,11 +259,12 @@ def test_all_unconfirmed_writes_are_one_problem(tmp_path):
     assert problem.notes[0].lines == (f"{result.subject}:2: a pod too many [rule_2]; a gap",)
 
 
-def test_an_unconfirmed_write_opens_the_report(tmp_path):
+def test_an_unconfirmed_write_opens_the_report(screen, tmp_path):
     result = check_audit_log(tmp_path, MOVED[:2])
     result.details.unconfirmed = [PropertyViolation("rule", "a pod too many", [Evidence(result.subject, 2, "a gap")])]
     what, subject = summarize(result)[:2]
-    assert (what, subject) == ("At 23:59:32 UTC, a pod too many (not proven).", "This affects Deployment shop/web.")
+    assert ("23:59:32" in what, "not proven" in what, "Deployment shop/web" in subject) == (True, True, True)
+    screen(what, subject)
 
 
 ATTEMPTS = f"attempting to acquire leader lease {LOCK}..."
@@ -307,17 +307,18 @@ def log_apply(time, took):
     return log_fields(time, {"msg": "apply request took too long", "took": took})
 
 
-def test_slow_applies_are_reported_by_the_slowest(tmp_path):
+def test_slow_applies_are_reported_by_the_slowest(screen, tmp_path):
     result = saved(tmp_path, {"a": [(1, "1.2s"), (20, "156.8ms"), (21, "6.66s"), (22, "900ms"), (23, "1..s")]}, log_apply)
     what, _, why = summarize(result)
-    assert what == "At 23:59:50 UTC, a applies a request slowly (up to 6.7s, 4 times)."
-    assert why == "The logs state no cause."
+    screen(what, match="23:59:50 .* 6.7s, 4 times")
+    screen(why, match="no cause")
 
 
-def test_brief_applies_are_no_incident(tmp_path):
+def test_brief_applies_are_no_incident(screen, tmp_path):
     incident = saved(tmp_path, {"a": [(1, "104ms"), (30, "199ms")]}, log_apply).details.incident
     assert not find_main_event(incident)
-    assert [mark.what for mark in incident.sentences] == ["a applies a request slowly (199ms)"]
+    [mark] = incident.sentences
+    screen(mark.what, match="199ms")
 
 
 @pytest.mark.parametrize("earlier", [[], wins(1, "a", 2)])
@@ -365,25 +366,23 @@ def test_a_warning_affects_only_those_with_its_error(tmp_path):
     ],
     ids=["older", "newer"],
 )
-def test_slow_queries_of_k3s_are_the_sign_of_a_lost_lease(tmp_path, message):
+def test_slow_queries_of_k3s_are_the_sign_of_a_lost_lease(screen, tmp_path, message):
     def log(time, text):
         return f'time="{iso(time)}" level=info msg={text}' if text == message else klog(time, text)
 
     report = format_result(saved(tmp_path, {"k3s": [(1, message), (15, message), (20, TIMES_OUT)]}, log), is_verbose=True)
-    assert "23:59:45 k3s waits for a slow SQL query of its datastore (2.4s)" in report
     assert "hunter2" not in report
+    screen(report, match=r"23:59:45 k3s .*SQL.*\(2.4s\)")
 
 
 @pytest.mark.parametrize("sign", ["X", "❌ "])
-def test_a_failed_start_of_minikube_has_its_reason(tmp_path, sign):
+def test_a_failed_start_of_minikube_has_its_reason(screen, tmp_path, sign):
     reason = "wait 6m0s for node: wait for apiserver proc: apiserver process never appeared"
     line = f"W0330 20:11:15.626279    5773 out.go:241] {sign} Exiting due to K8S_APISERVER_MISSING: {reason}"
     (tmp_path / "logs.txt").write_text(f"==> Audit <==\n\n==> Last Start <==\n{line}\n")
-    assert summarize(check_file(str(tmp_path / "logs.txt"), None, Limits())) == [
-        "At 20:11:15 UTC, minikube start exits with a fatal error: K8S_APISERVER_MISSING.",
-        "This affects minikube start.",
-        f'The logs state the cause "{reason}".',
-    ]
+    what, subject, why = summarize(check_file(str(tmp_path / "logs.txt"), None, Limits()))
+    assert ("20:11:15" in what, "K8S_APISERVER_MISSING" in what, f'"{reason}"' in why) == (True, True, True)
+    screen(what, subject, why)
 
 
 def stall(folder, syncs, member="a", steps_down=25):
@@ -395,30 +394,26 @@ def stall(folder, syncs, member="a", steps_down=25):
 
 
 @pytest.mark.parametrize("earlier", [[], [(11, "1.5s")]])
-def test_a_sync_that_spans_the_election_comes_first(tmp_path, earlier):
+def test_a_sync_that_spans_the_election_comes_first(screen, tmp_path, earlier):
     what, _, why = summarize(stall(tmp_path, [*earlier, (18, "5s")], steps_down=19))
-    assert what.endswith("cp-a does not step down until 4.0 s after cp-b was elected: it was paused, or its disk stalled.")
-    place = f"cp-a.log:{7 + len(earlier)}"
-    assert why == (
-        f"The log of cp-a shows a sync that took 5.0 s, and began 2.0 s before the election ({place}): "
-        "a slow disk, or a pause of the process."
-    )
+    screen(what, match="cp-a .* 4.0 s .* cp-b .* disk")
+    screen(why, match=rf"cp-a .* 5.0 s.* 2.0 s .*\(cp-a.log:{7 + len(earlier)}\)")
 
 
-def test_a_sync_is_also_named_if_the_leader_steps_down_soon(tmp_path):
+def test_a_sync_is_also_named_if_the_leader_steps_down_soon(screen, tmp_path):
     what, _, why = summarize(stall(tmp_path, [(16, "3s")], steps_down=16))
-    assert what.endswith("instead of cp-a, during a long sync of cp-a.")
-    assert why.startswith("The log of cp-a shows a sync that took 3.0 s")
+    screen(what, match="sync of cp-a")
+    screen(why, match="cp-a .* sync .* 3.0 s")
 
 
 @pytest.mark.parametrize(
     ("syncs", "member"),
     [([], "a"), ([(14, "5s")], "a"), ([(24, "5s")], "a"), ([(16, "0.5s"), (24, "5s")], "a"), ([(18, "5s")], "b")],
 )
-def test_another_sync_explains_no_election(tmp_path, syncs, member):
+def test_another_sync_explains_no_election(screen, tmp_path, syncs, member):
     what, _, why = summarize(stall(tmp_path, syncs, member))
-    assert what.endswith("it was paused, stalled or partitioned.")
-    assert why.startswith("The logs state no cause")
+    assert ("disk" in what, "sync" in what, "no cause" in why) == (False, False, True)
+    screen(what, why)
 
 
 @pytest.mark.parametrize(("steps_down", "name", "seconds"), [(45, "cp-a", 10), (60, "cp-b", 20)])

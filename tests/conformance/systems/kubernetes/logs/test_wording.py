@@ -18,9 +18,10 @@ ROLLOUT = Path(__file__).parents[5] / "traces/specifications/audit/rollout.log.g
 
 @pytest.fixture
 def tell(tmp_path):
-    def check(text, *flags):
+    def check(exit_code, text, *flags):
         (tmp_path / "log").write_text(text)
         done = run(["check", "log", "--jobs", "1", *flags], tmp_path)
+        assert done.returncode == exit_code, done.stdout + done.stderr
         return done.stdout + done.stderr
 
     return check
@@ -35,89 +36,83 @@ def watch_pod(*nodes):
     return "".join(lines)
 
 
-def test_holds_says_how_far_it_reaches(tell):
-    first, second, *rest = tell(watch_pod("a", "a")).splitlines()
-    assert first == "HOLDS  no violation in 2 versions of pod shop/web"
-    assert second.strip() == "checked: moves of pods between nodes, the order of watch events and 3 more"
-    assert rest[0].startswith("extent: 2 events, 5 properties checked, ")
-    assert rest[1].startswith("scope:  not checked: bindings against taints (")
+def test_holds_says_how_far_it_reaches(screen, tell):
+    text = tell(0, watch_pod("a", "a"))
+    assert text.splitlines()[2].startswith("extent: 2 events, 5 properties checked, ")
+    screen(text.splitlines()[0], match="2 versions of pod shop/web")
+    screen(text, match="checked: ")
 
 
-def test_an_accepted_write_is_not_called_rejected(tell):
-    text = tell(watch_pod("a", "b"), "-v")
-    assert "Kubernetes does not allow this" in text
+def test_an_accepted_write_is_not_called_rejected(screen, tell):
+    text = tell(1, watch_pod("a", "b"), "-v")
     assert "rejected by" not in text
     assert "no violation" not in text
     assert "0 assumptions" not in text
     assert "`kubeproof help scheduling.bind.not_bound`" in text
+    screen(text, match="not allow")
 
 
-def test_one_log_of_a_candidate_says_which_others_to_add(tell):
-    text = tell((EXAMPLES / "failover/kcm-1.log").read_text())
-    assert "the logs must show one process acquiring a Lease, and its former holder stopping" in text
-    assert "fix:  check the logs of all control-plane nodes, or of all replicas of your controller" in text
-    assert "this file was checked alone, so add --merge" in text
+def test_one_log_of_a_candidate_says_which_others_to_add(screen, tell):
+    text = tell(2, (EXAMPLES / "failover/kcm-1.log").read_text())
+    assert "--merge" in text
+    screen(text.partition("\n\n")[0])
 
 
-def test_logs_that_were_checked_together_are_not_told_to_merge(tmp_path):
+def test_logs_that_were_checked_together_are_not_told_to_merge(screen, tmp_path):
     (tmp_path / "kcm-1.log").write_text((EXAMPLES / "failover/kcm-1.log").read_text())
     text = run(["check", ".", "--jobs", "1"], tmp_path).stdout
-    assert "over a longer time" in text
     assert "--merge" not in text
+    screen(text, match="fix:")
 
 
 def test_a_misspelt_requirement_is_not_blamed_on_the_logs(tell):
-    text = tell(watch_pod("a", "a"), "--require", "bind_onec")
+    text = tell(2, watch_pod("a", "a"), "--require", "bind_onec")
     assert "fix:  correct --require\n" in text
     assert "audit policy" not in text
 
 
-def test_a_single_write_has_one_reason_and_no_script(tell):
+def test_a_single_write_has_one_reason_and_no_script(screen, tell):
     lines = gzip.decompress(ROLLOUT.read_bytes()).decode().splitlines()
-    text = tell(next(line for line in lines if "replicaset-controller" in json.loads(line)["user"]["username"]))
-    assert "no property was checked\n  why:  the logs show fewer than two versions of objects" in text
+    text = tell(2, next(line for line in lines if "replicaset-controller" in json.loads(line)["user"]["username"]))
     assert text.count("could not be checked") <= 1
-    assert "see `kubeproof help checking-kubernetes.md#add-a-snapshot`" in text
+    assert "`kubeproof help checking-kubernetes.md#add-a-snapshot`" in text
     assert "bash" not in text
-    assert "over a longer time, written with the audit policy that" in text
     assert text.count("--audit-policy") == 1
+    screen(text.partition("\n\n")[0])
 
 
-def test_events_about_pods_are_not_taken_for_pods(tell):
+def test_events_about_pods_are_not_taken_for_pods(screen, tell):
     metadata = {"name": "web.1", "namespace": "shop", "uid": "u1", "resourceVersion": "7"}
     event = {"apiVersion": "v1", "kind": "Event", "metadata": metadata, "involvedObject": {"kind": "Pod", "name": "web"}}
-    text = tell(json.dumps({"apiVersion": "v1", "items": [event], "kind": "List"}, indent=4))
-    assert "expected audit events of requests for objects, events of a watch" in text
+    text = tell(3, json.dumps({"apiVersion": "v1", "items": [event], "kind": "List"}, indent=4))
     assert "looks like" not in text
+    screen(text, match="^INVALID")
 
 
-def test_a_line_that_is_quoted_in_part_says_so(tell):
-    assert "got a line that starts with 'words words" in tell("words " * 20)
+def test_a_line_that_is_quoted_in_part_says_so(screen, tell):
+    screen(tell(3, "words " * 20), match="^INVALID")
 
 
-@pytest.mark.parametrize(
-    ("logged", "reference", "expected"),
-    [
-        (4, None, "with spec.priority 4, which the reference does not set"),
-        (None, 4, "without spec.priority, where the reference has 4"),
-    ],
-)
-def test_an_absent_field_is_no_value(logged, reference, expected):
+@pytest.mark.parametrize(("logged", "reference"), [(4, None), (None, 4)])
+def test_an_absent_field_is_no_value(screen, logged, reference):
     request = "POST /api/v1/namespaces/shop/pods"
     fields = dict.fromkeys(Deviation._fields) | {"controller": "job-controller", "request": request, "reference": request}
     deviation = Deviation(**fields | {"differences": [Difference(("spec", "priority"), logged, reference)]})
-    assert describe_deviation(deviation) == f"job-controller creates pods in shop {expected}"
+    sentence = describe_deviation(deviation)
+    assert "None" not in sentence
+    assert ("spec.priority 4" in sentence) == bool(logged)
+    screen(sentence)
 
 
-def test_a_folder_without_logs_says_how_to_find_out_why(tmp_path):
+def test_a_folder_without_logs_says_how_to_find_out_why(screen, tmp_path):
     (tmp_path / "notes.txt").write_text("no log")
     done = run(["check", ".", "--jobs", "1"], tmp_path)
     assert done.returncode == 3
-    assert "ordinary logs), got a folder that has none: check one of its files alone" in done.stdout + done.stderr
+    screen(done.stdout, match="^INVALID")
 
 
 def test_the_reason_precedes_a_long_list_of_ids(tell):
-    text = tell(watch_pod("a", "b"), "-v")
+    text = tell(1, watch_pod("a", "b"), "-v")
     assert re.search(r"unchecked properties:\n(.*\n)* +\d+ properties: the logs have no write", text)
     assert text.index("[bind_once]") < text.index("unchecked properties:") < text.index("--audit-policy")
 
