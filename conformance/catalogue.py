@@ -223,8 +223,8 @@ SUBJECTS = (
 )
 
 MODELS = {subject.name: subject.model for subject in SUBJECTS if subject.model is not None}
-MAPS = {name: next(first.maps[name] for first in SUBJECTS if name in first.maps) for subject in SUBJECTS for name in subject.maps}
-"""The first refinement mapping of each specification. Later subjects may have others."""
+MAPS = tuple(dict.fromkeys(name for subject in SUBJECTS for name in subject.maps))
+"""The specifications that have a refinement mapping."""
 SWEEP = "sweep"
 """The system of the scenarios that have no model: they try each single fault in one run of a simulated cluster."""
 OF_KUBERNETES = (*(name for name, model in MODELS.items() if model.startswith("conformance.systems.kubernetes.")), SWEEP)
@@ -241,12 +241,6 @@ def load_model_factory(name: str) -> Callable[..., Model]:
     """Return the function that builds the model of a system in MODELS."""
     model: Callable[..., Model] = _import_object(MODELS[name])
     return model
-
-
-def load_first_mapping(specification: str) -> RefinementMap:
-    """Return the first refinement mapping of a specification in MAPS."""
-    mapping: RefinementMap = _import_object(MAPS[specification])
-    return mapping
 
 
 def load_mappings(specification: str) -> Iterator[RefinementMap]:

@@ -14,9 +14,6 @@ version as a precondition. If another write overtakes it, it removes something e
 neither that a finalizer keeps its object, nor that the UID and version in a patch protect the next object of that name.
 """
 
-from collections.abc import Callable
-from typing import Any
-
 from kubeproof.models.hypotheses import ETCD_REORDERS_CHANGES
 from kubeproof.models.logic import Action, Element, Formula, Hypothesis, Release, Specification, View, exists, forall
 from kubeproof.models.logic.specification import Script, Steps, Strength
@@ -71,7 +68,6 @@ api = Specification(
 )
 
 CONCEPTS = "Kubernetes API concepts"
-After = Callable[[Any], Any]
 
 # ---- the store
 

@@ -111,9 +111,6 @@ class Observe(_Call, tag="observe"):
     """What is there to see, and what may happen?"""
 
 
-Call = Hello | Init | Restore | Step | Observe
-
-
 # ---- responses
 
 
@@ -223,9 +220,6 @@ class Stepped(_Line):
         self.sends = self.sends or ()
         self.between = self.between or ()
         self.panic = self.panic and conceal_output(self.panic)
-
-
-Response = Greeting | Begun | Restored | Situation | Stepped
 
 
 # ---- JSON

@@ -2,7 +2,7 @@
 
 Each worker holds one object, whose methods are called by name. A call returns references instead of values, and these can be
 arguments of further calls. So large results go from worker to worker without passing through the coordinator. cluster.py
-implements this with ray, and `InThisProcess` with plain objects.
+implements this with ray.
 """
 
 from collections.abc import Callable, Sequence
@@ -32,26 +32,3 @@ class Team(Protocol):
 
 Gather = Callable[[Callable[[int], Member]], Team]
 """Starts a team. Its argument is called in each worker with the worker's number, and creates the object there."""
-
-
-class InThisProcess:
-    """A team whose members are objects of this process."""
-
-    def __init__(self, size: int, make: Callable[[int], Member]) -> None:
-        self.size = size
-        self._members = [make(number) for number in range(size)]
-
-    def share(self, value: Any) -> Any:
-        return value
-
-    def call(self, member: int, method: str, *arguments: Any, results: int = 1) -> list[Any]:
-        found = getattr(self._members[member], method)(*arguments)
-        assert len(found) == results
-        return [*found]
-
-    def fetch(self, references: Sequence[Any], check: Callable[[], None]) -> list[Any]:
-        check()
-        return [*references]
-
-    def end(self) -> None:
-        self._members = []

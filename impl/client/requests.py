@@ -1,10 +1,9 @@
 """The requests that components send."""
 
 import json
-from collections.abc import Callable, Generator
 from typing import Any, NamedTuple
 
-from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.names import PATH_SEGMENT
 
 Object = dict[str, Any]
@@ -115,13 +114,6 @@ def delete_by_name(path: str, **options: Any) -> Request:
 def delete_all(path: str, **options: Any) -> Request:
     """Delete the objects of a collection."""
     return _with_body("DELETE", path, options)
-
-
-def update(path: str, uid: str, change: Callable[[Object], Object], subresource: str = "") -> Generator[Request, Response]:
-    """Read the object with a uid and replace it, or a subresource. Nothing happens if it is gone, or has changed in between."""
-    found = yield get(path)
-    if found.code == 200 and found.body["metadata"]["uid"] == uid:
-        yield replace(path + subresource, change(found.body))
 
 
 def _with_body(method: str, path: str, value: Object, content_type: str = "application/json") -> Request:

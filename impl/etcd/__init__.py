@@ -93,7 +93,7 @@ The files, in reading order:
 - applier.py, alarms.py: applying an entry; alarms and the space quota.
 - membership.py, configure.py: members and learners, and the checks before and during a change.
 - leases.py: which member may revoke and renew leases.
-- maintenance.py, hashes.py, backup.py, topology.py: status, defragmentation, hashes, backups; which machines fail together.
+- maintenance.py, hashes.py, backup.py: status, defragmentation, hashes, backups.
 - sole_member.py: a cluster of one member without a log, on which recorded responses are replayed.
 - bugs.py: documented bugs as switches.
 

@@ -77,8 +77,6 @@ mvcc = Specification(
 
 GUARANTEES = "etcd.io, API guarantees"
 DATA_MODEL = "etcd.io, data model"
-ONE_LOG = "all members apply the same log"
-"""Users' specifications may import this for `assumes`."""
 After = Callable[[Any], Any]
 
 # ---- rigid symbols

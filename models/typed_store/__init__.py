@@ -18,7 +18,8 @@ that remember nothing from one reconcile to the next. ../environment is for the 
 - vacuity.py finds the properties that could not have failed.
 - favours.py repeats a proof without the defaults that are kinder than a cluster. scopes.py knows which owners count.
 - overtaking.py repeats a proof with a race of kube-apiserver that the store lacks, and assumptions.py names what remains assumed.
-- soundness.py proves that this store has each run of ../api.py and of ../environment.
+
+tests/models/typed_store/soundness.py proves that this store has each run of ../api.py and of ../environment.
 """
 
 from kubeproof.models.typed_store.design import Design

@@ -66,8 +66,6 @@ PROGRESS = Hypothesis(
     unmet=True,
     fixed_in=("etcd 3.4.31", "etcd 3.5.13"),  # kube-apiserver trusts progress from these on (storage/feature).
 )
-KEPT = "compaction removes only what is older than the compact revision"
-"""Users' specifications may import this for `assumes`."""
 After = Callable[[Any], Any]
 
 # ---- rigid symbols

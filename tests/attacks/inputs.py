@@ -14,7 +14,7 @@ from typing import NamedTuple
 import msgspec
 import pytest
 
-from kubeproof.conformance.nodes import etcd_raft_go
+from kubeproof.conformance.nodes.programs import ETCD
 from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.scenarios import track_record
@@ -165,8 +165,8 @@ def make_bugs(*_):
 
 @declare
 def make_compare(*_):
-    if not etcd_raft_go.is_built():
-        pytest.skip(str(etcd_raft_go.why_not_built()))
+    if not ETCD.is_built():
+        pytest.skip(str(ETCD.explain_not_built()))
     return Input("compare raft-vote-granted-twice --node etcd-raft")
 
 

@@ -10,7 +10,6 @@ from kubeproof.conformance.catalogue import (
     MODELS,
     SIMULATIONS,
     SUBJECTS,
-    load_first_mapping,
     load_formats,
     load_known_bugs,
     load_mappings,
@@ -29,7 +28,7 @@ def test_models_can_be_made(name: str) -> None:
 @pytest.mark.parametrize("name", MAPS)
 def test_maps_are_of_the_specification_that_they_are_listed_under(name: str) -> None:
     assert name in NAMES
-    assert {mapping.specification.name for mapping in (load_first_mapping(name), *load_mappings(name))} == {name}
+    assert {mapping.specification.name for mapping in load_mappings(name)} == {name}
 
 
 def test_formats_are_recognised_by_one_row_each() -> None:

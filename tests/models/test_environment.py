@@ -14,10 +14,10 @@ from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.satisfiable import run as find_run
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
-from kubeproof.models.typed_store.soundness import on_environment
 from kubeproof.spec import Environment, Specification
 from tests.commands import run
 from tests.models import cleaner
+from tests.models.typed_store.soundness import on_environment
 
 FILE = Path(cleaner.__file__)
 NO_LAG = "(has_ended >> ended(p))", "(has_ended >> ended(p)) & (ended(p) >> has_ended)"

@@ -5,9 +5,9 @@ import pytest
 from kubeproof.models import catalogue
 from kubeproof.models.logic.evaluator import evaluate
 from kubeproof.models.logic.formulas import Function, Relation, exists
-from kubeproof.models.logic.initial import NoInitialState, initial_state
 from kubeproof.models.logic.satisfiable import run
 from kubeproof.models.logic.structures import Structure
+from tests.models.initial import NoInitialState, initial_state
 from tests.models.lock import build
 
 pytestmark = pytest.mark.fast

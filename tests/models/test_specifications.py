@@ -8,13 +8,13 @@ from kubeproof.models import catalogue
 from kubeproof.models.logic import hints
 from kubeproof.models.logic.alternation import cycle
 from kubeproof.models.logic.lassos import find_lasso
-from kubeproof.models.logic.necessity import list_labels, list_unjustified
 from kubeproof.models.logic.obligations import FINITENESS, LEMMA, all_names, names_below, obligation
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.satisfiable import violation
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
+from tests.models.necessity import list_labels, list_unjustified
 
 SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
@@ -36,8 +36,9 @@ def test_each_unmet_hypothesis_is_a_mechanism_that_its_properties_need(spec: Spe
 
 @every
 def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
-    outside = {name.partition(": ")[2].removeprefix(LEMMA) for name in all_names(spec) if cycle(obligation(spec, name))}
-    assert outside - {*spec.theorems, FINITENESS} == set(spec.outside_epr)
+    targets = {name: name.partition(": ")[2].removeprefix(LEMMA) for name in all_names(spec)}
+    of_safety = [name for name, target in targets.items() if target not in {*spec.theorems, FINITENESS}]
+    assert {targets[name] for name in of_safety if cycle(obligation(spec, name))} == set(spec.outside_epr)
 
 
 def test_nothing_is_declared_that_no_proof_of_a_promise_needs() -> None:

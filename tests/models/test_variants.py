@@ -7,12 +7,12 @@ import pytest
 from kubeproof.models.logic.hypotheses import Version
 from kubeproof.models.logic.lassos import find_lasso
 from kubeproof.models.logic.links import Link
-from kubeproof.models.logic.necessity import list_labels, list_unjustified
 from kubeproof.models.logic.obligations import all_names, names_below
 from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.teeth import Breaker, Change
 from kubeproof.models.logic.unbounded import Status
 from kubeproof.spec import ENABLED, FALSE, TRUE, Hypothesis, LanguageError, Liveness, Script, Specification, exists, forall, those
+from tests.models.necessity import list_labels, list_unjustified
 from tests.models.writers import FENCING, MEMORY, PROMPT, Client, build
 
 

@@ -31,10 +31,6 @@ def get_release(version: str) -> Release:
     return Release(Distribution(PACKAGE, version, SHA256[version]), (PACKAGE,))
 
 
-def is_installed(version: str) -> bool:
-    return get_release(version).is_installed()
-
-
 def load(version: str) -> ModuleType:
     """Import the module `pysyncobj.syncobj` of a version. Raises NotInstalled."""
     logging.getLogger(PACKAGE).addHandler(logging.NullHandler())

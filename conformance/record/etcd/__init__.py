@@ -12,5 +12,4 @@ requests, members.py chooses the member for each, and log.py writes the trace. T
 congestion.py, and moments.py has the moments at which faults are aimed.
 
 server.py manages the etcd processes on loopback, member_log.py reads their logs, and client.py is the gRPC client.
-differential.py compares a live etcd with the reference store.
 """

@@ -16,8 +16,8 @@ from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.workers.executor import WorkerLost
-from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import models, naive, orbits, symmetric_models
+from tests.conformance.explore.teams import InThisProcess
 from tests.sampling import sample
 
 

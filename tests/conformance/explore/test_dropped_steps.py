@@ -14,8 +14,8 @@ from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.plain import attempt, generate_moves
 from kubeproof.conformance.explore.system import Event, Message, Model, Step
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import STATES, among, models, naive, value_of, with_single_steps
+from tests.conformance.explore.teams import InThisProcess
 
 SEARCHES: dict[str, Callable[[Model], Exploration]] = {
     "one thread": lambda model: Exploration(model, Limits()),

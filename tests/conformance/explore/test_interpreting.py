@@ -23,8 +23,8 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Eventually, Model, Property, Recoverable
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.scenarios.explore import How, explore
-from kubeproof.conformance.workers.team import InThisProcess
 from tests.conformance.explore.random_systems import STATES, among, models, symmetric_models, value_of, with_single_steps
+from tests.conformance.explore.teams import InThisProcess
 
 ANY_MODEL = models() | symmetric_models() | (models() | symmetric_models()).map(with_single_steps)
 

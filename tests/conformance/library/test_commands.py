@@ -16,7 +16,7 @@ from kubeproof.conformance.commands.configuration import read_table
 from kubeproof.conformance.commands.conform.component import job as components
 from kubeproof.conformance.commands.verify.project import Project
 from kubeproof.conformance.conform.components import COMPONENTS
-from kubeproof.conformance.nodes import etcd_raft_go
+from kubeproof.conformance.nodes.programs import ETCD
 from kubeproof.conformance.record.etcd import endpoint
 from kubeproof.conformance.run.results.decision import Account, decide
 from tests.attacks.inputs import make_conform_apiserver
@@ -165,8 +165,8 @@ def test_a_bug_is_found_and_replayed():
 
 @pytest.mark.long
 def test_compare():
-    if not etcd_raft_go.is_built():
-        pytest.skip(str(etcd_raft_go.why_not_built()))
+    if not ETCD.is_built():
+        pytest.skip(str(ETCD.explain_not_built()))
     assert kubeproof.compare("raft-vote-granted-twice", "etcd-raft").differences
 
 

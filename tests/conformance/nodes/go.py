@@ -3,12 +3,12 @@
 import msgspec
 import pytest
 
-from kubeproof.conformance.nodes import etcd_raft_go
+from kubeproof.conformance.nodes.programs import ETCD
 from kubeproof.conformance.scenarios.scenario import Scenario, load, validate_scenario
 
-NODE = etcd_raft_go.PROGRAM
+NODE = ETCD.name
 
-needed = pytest.mark.skipif(not etcd_raft_go.is_built(), reason=str(etcd_raft_go.why_not_built()))
+needed = pytest.mark.skipif(not ETCD.is_built(), reason=str(ETCD.explain_not_built()))
 
 
 def nodes_of(name: str, node: str, bugs: list[str], leaves_out: list[str], *settings: str) -> Scenario:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.nodes import etcd_raft_go
 from kubeproof.conformance.nodes.catalogue import REFERENCE, create_node
+from kubeproof.conformance.nodes.programs import ETCD
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -92,7 +92,7 @@ def test_a_bug_of_the_library_is_none_of_its_options() -> None:
 
 def answers(*calls: object) -> list[dict[str, object]]:
     text = "".join(json.dumps(call) + "\n" for call in calls)
-    done = subprocess.run([etcd_raft_go.built()], input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=True)
+    done = subprocess.run([ETCD.locate_binary()], input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=True)
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
@@ -143,4 +143,4 @@ def test_who_has_not_built_it_is_told_how(tmp_path: Path, monkeypatch: pytest.Mo
     with pytest.raises(InvalidInput, match=r"etcd-raft is not built.*kubeproof adapters"):
         create_node(NODE, 3, {})
     monkeypatch.setenv("PATH", "")
-    assert "install Go 1.27" in str(etcd_raft_go.why_not_built())
+    assert "install Go 1.27" in str(ETCD.explain_not_built())

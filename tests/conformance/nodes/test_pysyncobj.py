@@ -26,7 +26,7 @@ OLD, FORGETS, NEW = "0.3.11", "0.3.14", "0.3.17"
 pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # its journal leaves a file open
 
 needed = pytest.mark.skipif(
-    not all(map(versions.is_installed, versions.SHA256)),
+    not all(versions.get_release(version).is_installed() for version in versions.SHA256),
     reason="not all versions of pysyncobj are installed: `kubeproof adapters`",
 )
 

@@ -20,7 +20,8 @@ OLD, FORGETS, NEW = "0.3.11", "0.3.14", "0.3.17"
 pytestmark = [
     pytest.mark.long,
     pytest.mark.skipif(
-        not all(map(versions.is_installed, (OLD, FORGETS, NEW))), reason="pysyncobj is not installed: `kubeproof adapters`"
+        not all(versions.get_release(version).is_installed() for version in (OLD, FORGETS, NEW)),
+        reason="pysyncobj is not installed: `kubeproof adapters`",
     ),
 ]
 

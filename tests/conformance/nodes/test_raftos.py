@@ -39,7 +39,7 @@ from tests.sampling import sample
 
 needed = pytest.mark.skipif(not RELEASE.is_installed(), reason="raftos is not installed: `kubeproof adapters`")
 pysyncobj_needed = pytest.mark.skipif(
-    not versions.is_installed("0.3.17"), reason="pysyncobj is not installed: `kubeproof adapters`"
+    not versions.get_release("0.3.17").is_installed(), reason="pysyncobj is not installed: `kubeproof adapters`"
 )
 CAN_COMMIT = "can_commit"
 

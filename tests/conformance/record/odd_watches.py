@@ -6,9 +6,9 @@ generator.
 """
 
 from kubeproof.conformance.record.etcd.client import JSON
-from kubeproof.conformance.record.etcd.differential import CANCEL, CREATE, PROGRESS
 from kubeproof.conformance.record.etcd.traffic import END, MethodAndRequest, OddTraffic
 from kubeproof.impl.store.requests import WatchResponse
+from tests.conformance.record.differential import CANCEL, CREATE, PROGRESS
 
 WATCHES_MAX = 8
 """The greatest number of watches at a time."""

@@ -13,7 +13,6 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kubeproof.conformance.record.etcd.differential import CREATE, Differential, Differs
 from kubeproof.conformance.record.etcd.server import read_etcd_version as binary_version
 from kubeproof.conformance.record.etcd.server import run_etcd_cluster
 from kubeproof.conformance.record.etcd.traffic import OddTraffic
@@ -22,6 +21,7 @@ from kubeproof.conformance.systems.store.recorded_responses.replay import Replay
 from kubeproof.impl.store import Version, WatchHub
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import WatchResponse
+from tests.conformance.record.differential import CREATE, Differential, Differs
 from tests.conformance.record.etcd import BINARY, needs_etcd
 from tests.conformance.record.odd_watches import EVERYTHING, OddWatches
 

@@ -16,14 +16,25 @@ from kubeproof.conformance.explore.plain import GlobalState, generate_successors
 from kubeproof.conformance.explore.system import Action, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
+from kubeproof.models.logic.clauses import clauses
 from kubeproof.models.logic.definitions import add_definitions
 from kubeproof.models.logic.evaluator import after, evaluate, solutions
-from kubeproof.models.logic.formulas import Formula, Function, Quantified, Relation, Sort, Symbol, Variable
-from kubeproof.models.logic.initial import initial_state
+from kubeproof.models.logic.formulas import (
+    Formula,
+    Function,
+    Quantified,
+    Relation,
+    Sort,
+    Symbol,
+    Variable,
+    conjunction,
+    disjunction,
+)
 from kubeproof.models.logic.rewriting import symbols_of
 from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.structures import Structure
 from tests.conformance.cached_steps import cache_steps
+from tests.models.initial import initial_state
 
 Location = tuple[Function, tuple[Any, ...]]
 """A function with its arguments."""
@@ -60,7 +71,7 @@ class SpecificationRunner:
             symbol for symbol in specification.symbols if isinstance(symbol, Function) and symbol.rigid and symbol.ghost
         ]
         state_properties = [property_ for property_ in specification.properties.values() if property_.kind is not Kind.STEP]
-        self.invariants: dict[str, Formula] = {invariant.name: invariant.formula() for invariant in state_properties}
+        self.invariants = {invariant.name: _split_into_clauses(invariant.formula()) for invariant in state_properties}
         self._speaks_of = {name: frozenset(symbols_of(formula)) for name, formula in self.invariants.items()}
 
     def make_initial_state(self) -> Structure:
@@ -149,6 +160,11 @@ class SpecificationRunner:
             for at, value in values.items():
                 if state.values[function].get(at) != value:
                     raise Disproved(function.name, f"it has another value in the system: {at}")
+
+
+def _split_into_clauses(formula: Formula) -> Formula:
+    """Return an equivalent formula. The evaluator finds the values for a clause in its relations, instead of trying them all."""
+    return conjunction(*(disjunction(*clause) for clause in clauses(formula)))
 
 
 class _EnabledFormulas(dict[tuple[str, tuple[Variable, ...]], Formula]):

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from kubeproof.conformance.catalogue import load_first_mapping
+from kubeproof.conformance.catalogue import load_mappings
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract
@@ -69,7 +69,7 @@ def small(name: str) -> tuple[Model, tuple[Transition, ...]]:
 
 @pytest.mark.parametrize("name", sample(SMALL, {*SMALL} - {"backup", "election", "membership"}))
 def test_invariants_hold_in_every_state(name: str) -> None:
-    mapping = load_first_mapping(name)
+    mapping = next(load_mappings(name))
     held = hold_in_every_state(mapping, *small(name), one_history=name in ONE_HISTORY)
     states = [each for each in mapping.specification.properties.values() if each.kind is not Kind.STEP]
     assert (held.states > 100, held.invariants) == (True, len(states))
@@ -79,7 +79,7 @@ def test_invariants_hold_in_every_state(name: str) -> None:
 @pytest.mark.parametrize("seed", sample(range(3), [0]))
 def test_invariants_hold_along_random_runs(name: str, seed: int) -> None:
     scenario, settings = BIG[name]
-    held = hold_along(load_first_mapping(name), load(scenario, settings).model(), 200, Random(seed))
+    held = hold_along(next(load_mappings(name)), load(scenario, settings).model(), 200, Random(seed))
     assert held.states > 15
 
 

@@ -142,7 +142,7 @@ def test_all_other_bugs_take_steps_that_a_specification_refuses() -> None:
 
 
 def test_each_specification_with_a_mapping_rejects_a_documented_bug() -> None:
-    assert MAPS.keys() - {spec for each in bugs.load_bugs().values() for spec in each.bug.refused_by} == set()
+    assert set(MAPS) - {spec for each in bugs.load_bugs().values() for spec in each.bug.refused_by} == set()
 
 
 def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.MonkeyPatch) -> None:

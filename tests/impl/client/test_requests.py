@@ -3,7 +3,6 @@
 import pytest
 
 from kubeproof.impl.client import requests
-from kubeproof.impl.client.process import answered
 from kubeproof.impl.client.requests import JOBS, NAMESPACES, NODES, PODS, collection_of
 from tests.impl.apiserver.client import MAPS, Client
 
@@ -31,15 +30,3 @@ def test_only_a_request_by_name_reaches_a_successor():
     sent = [requests.patch(path, "old", {}), requests.delete(path, "old"), requests.patch_by_name(path, {})]
     sent += [requests.delete_by_name(path), requests.delete_all(MAPS)]
     assert [client.server.handle(request).code == 200 for request in sent] == [False, False, True, True, True]
-
-
-def test_an_update_needs_the_object_with_its_uid():
-    client, path = Client(), NODES.path("", "a")
-
-    def update(uid):
-        work = requests.update(path, uid, lambda node: node | {"status": {"phase": "Running"}}, "/status")
-        return len([*answered(work, client.server.handle)])
-
-    assert update("old") == 1
-    uid = client.create("a", NODES.everywhere)["metadata"]["uid"]
-    assert (update("old"), update(uid), client.get(path)["status"]["phase"]) == (1, 2, "Running")

@@ -7,7 +7,7 @@ import pytest
 from kubeproof.models.logic.obligations import all_names
 from kubeproof.models.logic.prover import Prover, Task
 from kubeproof.models.logic.unbounded import Status
-from kubeproof.models.typed_store.soundness import on_api, on_environment
+from tests.models.typed_store.soundness import on_api, on_environment
 
 
 def list_unproven(spec, names):

@@ -126,8 +126,6 @@ WRITES_IN_ORDER = Property(
     "no_write_of_a_former_leader", "No write of a former leader is accepted after one of a later leader.", is_written_in_order
 )
 
-ALWAYS = (RELEASE_IS_TRIED, TRANSITIONS, WRITES_IN_ORDER)
-
 A_LEADER = Property("a_leader", "A candidate is leader.", is_acting_leader)
 A_FAILOVER = Property("a_failover", "A candidate is leader after taking the lease from another.", has_failed_over, 2)
 A_RELEASE = Property("a_release", "The lease is released.", is_released)

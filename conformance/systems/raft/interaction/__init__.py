@@ -8,7 +8,4 @@ original. `runner` is the entry point, and `datadriven` parses a file. There are
 
 from kubeproof.conformance.systems.raft.interaction.runner import FailedDirective, rewrite_file, run_file
 
-Violation = FailedDirective
-"""The name under which scripts import it."""
-
-__all__ = ["FailedDirective", "Violation", "rewrite_file", "run_file"]
+__all__ = ["FailedDirective", "rewrite_file", "run_file"]

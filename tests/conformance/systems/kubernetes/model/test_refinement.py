@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from kubeproof.conformance.catalogue import load_first_mapping, load_model_factory
+from kubeproof.conformance.catalogue import load_mappings, load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
@@ -51,7 +51,7 @@ WITH_HISTORY = {"replica_set": 130, "nodes": 515, "ownership": 22, "scheduling":
 )
 def test_explored_steps_refine_the_specification(specification, cluster, actions):
     model = load_model_factory("control-plane")(cluster=cluster, fixes=FIXES.get(cluster, ""))
-    mapping = load_first_mapping(specification)
+    mapping = next(load_mappings(specification))
     exploration = Exploration(model, Limits())
     exploration.run()
     taken = tuple(exploration.taken_steps())
@@ -71,7 +71,7 @@ def test_explored_steps_refine_the_specification(specification, cluster, actions
 )
 def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, bug, guard):
     model = load_model_factory("control-plane")(cluster=cluster, bugs=[bug], fixes=FIXES.get(cluster, ""))
-    mapping = load_first_mapping(specification)
+    mapping = next(load_mappings(specification))
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()
@@ -92,7 +92,7 @@ def find_reasons(specification, cluster):
     exploration = Exploration(model, Limits())
     with suppress(Broken):
         exploration.run()
-    return {each.why.reason for each in refine(load_first_mapping(specification), model, exploration.taken_steps()).refused}
+    return {each.why.reason for each in refine(next(load_mappings(specification)), model, exploration.taken_steps()).refused}
 
 
 def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
@@ -119,7 +119,7 @@ def test_a_pod_is_rejected_if_its_sidecar_lacks_a_resource_other_than_processors
 
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
     monkeypatch.setattr(deployment, "available", deployment.size)
-    model, mapping = load_model_factory("control-plane")(cluster="rolling-update"), load_first_mapping("availability")
+    model, mapping = load_model_factory("control-plane")(cluster="rolling-update"), next(load_mappings("availability"))
     exploration = Exploration(model, Limits())
     with pytest.raises(Broken, match="enough_are_available"):
         exploration.run()

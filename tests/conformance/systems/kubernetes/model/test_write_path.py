@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
-from kubeproof.conformance.catalogue import load_first_mapping, load_model_factory
+from kubeproof.conformance.catalogue import load_mappings, load_model_factory
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
@@ -30,7 +30,7 @@ def find_rejections(cluster, bugs=()):
     with suppress(Broken):
         exploration.run()
     taken = tuple(exploration.taken_steps())
-    found = {name: refine(load_first_mapping(name), model, taken) for name in ("end_to_end", "api")}
+    found = {name: refine(next(load_mappings(name)), model, taken) for name in ("end_to_end", "api")}
     return {f"{name}.{each.why.reason}" for name, refinement in found.items() for each in refinement.refused}
 
 

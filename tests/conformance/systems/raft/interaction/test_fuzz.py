@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.results.verdict import Verdict
-from kubeproof.conformance.systems.raft.interaction import Violation, environment, rewrite_file, run_file
+from kubeproof.conformance.systems.raft.interaction import FailedDirective, environment, rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 
 SCENARIOS = sorted((Path(environment.__file__).parent / "testdata").glob("*.txt"))
@@ -94,7 +94,7 @@ def test_a_rewritten_file_holds(path: Path, content: str) -> None:
         rewrite_file(str(path), Limits())
     except InvalidInput, LimitReached:
         return
-    except Violation as error:
+    except FailedDirective as error:
         assert error.property == "NoPanic"
         return
     assert judged(path, path.read_bytes()).verdict is Verdict.HOLDS

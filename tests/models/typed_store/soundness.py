@@ -1,20 +1,23 @@
 """Two specifications which prove that the typed store has each run of the layers below it.
 
-`on_api` is ../api.py with further properties: each of its writes is a creation or replaces a stored version, with the
+`on_api` is models/api.py with further properties: each of its writes is a creation or replaces a stored version, with the
 preconditions that the typed store checks, and clients observe only versions that were written. `on_environment` has the
-processes, caches and requests of ../environment: when a request arrives, all that its decision has read was stored before. So
+processes, caches and requests of models/environment: when a request arrives, all that its decision has read was stored before. So
 the typed store, which takes a decision and its arrival as one step, can take that step then.
 
 api.py does not know the contents of a version. A test compares those with the reference's API server instead.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
+from typing import Any
 
-from kubeproof.models.api import After, Version, api, decided_on, deletes, ended, name, over, overtaken, uid, written
+from kubeproof.models.api import Version, api, decided_on, deletes, ended, name, over, overtaken, uid, written
 from kubeproof.models.environment import Environment
 from kubeproof.models.logic import Action, Boolean, Element, Formula, Specification, exists, forall
 
 SOURCE = "the typed store"
+After = Callable[[Any], Any]
 
 # ---- the API
 
