@@ -1,12 +1,17 @@
 """What a foreign program has printed is quoted without its credentials, also where no input of inputs.py leads."""
 
+import re
+from itertools import product
+
 import pytest
 
 from kubeproof.conformance.conform.apiserver.client import conceal_status
 from kubeproof.conformance.record.etcd.member_log import find_last_words
 from kubeproof.conformance.run.process.fault_commands import run_fault_command
 from kubeproof.conformance.run.results.result import InvalidInput
-from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text import credentials
+from kubeproof.conformance.run.text.credentials import NAME_END, conceal_output
+from tests.timing import count_lines
 
 PANIC = "panic: cannot open postgres://kine:hunter22@db/state"
 CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"
@@ -42,6 +47,52 @@ CONCEALED = "panic: cannot open postgres://kine:<hidden>@db/state"
 def test_only_the_credential_is_hidden(text, expected):
     assert conceal_output(text) == expected
     assert conceal_output(expected) == expected
+
+
+def test_the_value_of_each_confidential_name_is_hidden():
+    words = re.findall("[a-z]+", NAME_END)
+    joined = map("".join, product(["", *words], ["", "-", "_", "."], words))
+    names = [*filter(re.compile(NAME_END).fullmatch, joined)]
+    assert {"token", "passphrase", "tls.key", "client_secret"} < {*names}
+    assert [name for name in names if conceal_output(f"{name.title()}=hunter22") != f"{name.title()}=<hidden>"] == []
+
+
+@pytest.mark.parametrize(
+    ("form", "credential"),
+    [
+        ("-----BEGIN PRIVATE KEY-----{}-----END ", "\nMIIE" * 200),
+        ("postgres://kine:{}@db", "x" * 1000),
+        ("kine:{}@tcp(db)", "x" * 200),
+        ("kine:{}@unix(db)", "x" * 200),
+        ("{}", "eyJhbGciOiJ9.abc.def"),
+        (f"K10{'0' * 64}::{{}}", "server:hunter22"),
+        ("Bearer {}", "hunter22"),
+        ("Basic {}", "hunter22"),
+        ("/exec?command={}", "hunter22"),
+        ("Pwd={}", "hunter22"),
+        (f"--{'x' * 60}token {{}}", "hunter22"),
+        (f"{' ' * 99}{'x' * 60}token: {{}}", "hunter22"),
+        (f"{' ' * 1000}token: {{}}", "hunter22"),
+        ("AUTHOR\u0130ZAT\u0131ON={}", "hunter22"),
+        ("pa\u017fsword={}", "hunter22"),
+    ],
+    ids=lambda text: text.strip()[:12],
+)
+def test_a_credential_is_hidden_anywhere_in_a_long_text(form, credential):
+    # The key is a false cue, and the letter after it is longer in lower case.
+    for distance in range(0, 420, 7):
+        template = f"key \u0130{'.' * distance}\n{form}\n" * 2
+        assert conceal_output(template.replace("{}", credential)) == template.replace("{}", "<hidden>")
+
+
+@pytest.mark.parametrize("filler", ["x", "x\n", " x", "-x", ":", "2026-01-01T00:00:00Z the leader has changed\n"])
+def test_the_work_does_not_grow_with_the_text_around_a_credential(filler, monkeypatch):
+    short, long = (f"{filler * count} {PANIC} {filler * count}" for count in (300, 3_000))
+    conceal_output(PANIC)  # The first use compiles the forms.
+    assert count_lines(lambda: conceal_output(long)) == count_lines(lambda: conceal_output(short))
+    # This form matches any character, so it counts those at which the forms are tried.
+    monkeypatch.setattr(credentials, "CREDENTIAL", "((?s:.))")
+    assert conceal_output(long).count("<hidden>") == conceal_output(short).count("<hidden>") > 0
 
 
 def test_the_last_words_of_a_store():

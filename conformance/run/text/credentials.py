@@ -6,8 +6,7 @@ off the end by which a password is recognized. systems/kubernetes/objects/creden
 """
 
 import re
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Callable, Iterator
 
 NAME_END = (
     r"(?i:pass(?:word|wd|phrase)|token|authorization|connection[-_]?string|key-data|tls\.key"
@@ -42,6 +41,14 @@ _FORMS = (
 )
 CREDENTIAL = "|".join(_FORMS)
 """Each form ends with one group, which is the credential. It is compiled on its first use, which takes milliseconds."""
+_CUE = re.compile(r"pass|pwd|token|key|secret|authorization|connection|://|@tcp|@unix|eyj|k10|bearer |basic |command=| {100}")
+"""Each form in lower case contains one of these, which starts at most `_REACH` characters after the form does.
+
+The last one is for a line with a deep indentation. A pattern that ignored the case would be three times as slow.
+"""
+_REACH = 201
+_TO_ASCII = str.maketrans("\u0130\u0131\u017f", "iis")
+"""A pattern that ignores the case takes these letters for those of ASCII, but `lower` does not."""
 _PLACEHOLDER = re.compile(r"<hidden(?: \d+)?>")
 
 
@@ -52,11 +59,21 @@ def conceal_output(text: str) -> str:
 
 def replace_forms(forms: str, text: str, replace: Callable[[str], str]) -> str:
     """Return a text with each credential replaced that `forms` finds, which is CREDENTIAL or UNMISTAKABLE."""
-    return re.sub(forms, partial(_replace_group, replace), text)
+    parts, copied = [], 0
+    for start, end in _find_credentials(forms, text):
+        if not _PLACEHOLDER.match(text, start):
+            parts += text[copied:start], replace(text[start:end])
+            copied = end
+    return "".join(parts) + text[copied:]
 
 
-def _replace_group(replace: Callable[[str], str], found: re.Match[str]) -> str:
-    assert found.lastindex
-    credential = found[found.lastindex]
-    is_placeholder = _PLACEHOLDER.match(found.string, found.start(found.lastindex))
-    return found[0] if is_placeholder else found[0].removesuffix(credential) + replace(credential)
+def _find_credentials(forms: str, text: str) -> Iterator[tuple[int, int]]:
+    """Yield the span of each credential. The forms cost microseconds for each character, so they are tried only near a cue."""
+    lowered = text.translate(_TO_ASCII).lower()
+    position = 0
+    while cue := _CUE.search(lowered, position):
+        start = max(position, cue.start() - _REACH)
+        if found := re.compile(f"(?s:.{{0,{_REACH}}}?)(?:{forms})").match(text, start):
+            assert found.lastindex
+            yield found.span(found.lastindex)
+        position = found.end() if found else start + _REACH + 1
