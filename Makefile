@@ -117,7 +117,7 @@ NO_HANG := -o faulthandler_timeout=900 -o faulthandler_exit_on_timeout=true
 
 # Both tiers run in one pytest, so each worker collects once, and the tests of a file share their searches and servers.
 ci: prepared  ## run all that continuous integration does
-	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow' $(NO_HANG)" $(AVAILABLE_TARGETS)
+	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow and not verified' $(NO_HANG)" $(AVAILABLE_TARGETS)
 
 SHARD = 1/1
 

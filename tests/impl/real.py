@@ -14,10 +14,13 @@ CLOUD_THEMES = ("cloud", "route-", "service-")
 
 
 def for_each_trace(component, is_wanted=lambda _name: True):
-    """Parametrize the argument `path` of a test with the traces of a component."""
-    paths = [path for path in sorted((REAL / component).glob("*.gz")) if is_wanted(path.name)]
-    assert paths
-    return pytest.mark.parametrize("path", paths, ids=lambda path: path.name.partition(".")[0])
+    """Parametrize the argument `path` of a test with the traces of a component.
+
+    `make verify-full` replays all of them, so `make ci` needs only the first, which shows that the test itself works.
+    """
+    first, *others = [path for path in sorted((REAL / component).glob("*.gz")) if is_wanted(path.name)]
+    cases = [first, *(pytest.param(path, marks=pytest.mark.verified) for path in others)]
+    return pytest.mark.parametrize("path", cases, ids=lambda path: path.name.partition(".")[0])
 
 
 def check_trace(path):

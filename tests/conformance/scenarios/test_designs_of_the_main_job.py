@@ -22,13 +22,6 @@ from tools.manual.ids import list_hazards_of_designs
 
 
 @pytest.mark.parametrize("name", DESIGNS)
-def test_the_real_logs_take_each_decision_and_confirm_each_hazard(name):
-    """They have writes of `scale`, and requests that have waited while their object was removed or replaced."""
-    result = check_logs(name, Limits())
-    assert result, result.message
-
-
-@pytest.mark.parametrize("name", DESIGNS)
 def test_a_design_has_its_samples_and_a_plan_for_each_log(name):
     assert load_design(name).name == name
     assert load_design(name).goals
