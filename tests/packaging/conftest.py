@@ -1,6 +1,6 @@
 """Fixtures for the tests that install kubeproof as its users do, from a package index.
 
-They are made once for all files, whose tests run in one worker as the group `installations`.
+The tests that need `published` or `dist` run in one worker as the group `installations`, so that these are made once.
 """
 
 import os
@@ -8,33 +8,39 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
 
 from tests.blocks import ROOT
 from tests.packaging.dependencies import link_dependencies
-from tests.packaging.release import run_step
+from tests.packaging.release import BUILD_PRODUCTS, run_step
 from tests.packaging.repositories import commit, git
 from tools.selection.copies import copy_into_package
 
 
 @pytest.fixture(scope="session")
 def published(tmp_path_factory):
-    """A repository whose branch `main` has the working tree of kubeproof."""
+    """A repository whose branch `main` has the working tree of kubeproof, with some products of builds."""
     folder = tmp_path_factory.mktemp("published")
     # Of the pages, only the README has a text that affects the build.
     pages = [path for path in ROOT.glob("*.md") if path.name != "README.md"]
     for path in ROOT.iterdir():
         if path.is_file() and path.name != ".git" and path not in pages:
             shutil.copy(path, folder)
-    shutil.copytree(ROOT / ".ci", folder / ".ci")
+    for name in (".ci", "tools/locks"):
+        shutil.copytree(ROOT / name, folder / name)
+    shutil.copy(ROOT / "tools/link_checkout.py", folder / "tools")
     copy_into_package(
         [*pages, *(ROOT / name for name in ("conformance", "docs", "findings", "impl", "models", "traces"))], folder
     )
     git(folder, "init", "--initial-branch=main")
-    git(folder, "config", "core.compression", "0")  # It would take longer than the rest of this fixture.
-    commit(folder, {})
+    # All files go into one pack as they are. Otherwise the commit and each clone would take several seconds.
+    git(folder, "config", "core.compression", "0")
+    git(folder, "config", "core.bigFileThreshold", "1")
+    (folder / ".gitignore").unlink()  # It must not be what keeps them out of a release.
+    commit(folder, dict.fromkeys(BUILD_PRODUCTS, ""))
     return folder
 
 
@@ -51,7 +57,6 @@ def user_variables(tmp_path_factory):
         "PIP_CACHE_DIR": downloads.stdout.strip(),
         "PIP_COMPILE": "false",
         "PIP_CONSTRAINT": str(folder / "pins.txt"),
-        "PYTHONPYCACHEPREFIX": str(folder / "bytecode"),
     }
 
 
@@ -59,7 +64,7 @@ def user_variables(tmp_path_factory):
 def dependencies(tmp_path_factory):
     """A folder with the large packages that each installation needs. Only test_installers.py downloads them again."""
     folder = tmp_path_factory.mktemp("dependencies")
-    link_dependencies(folder)
+    link_dependencies(folder, Path(sysconfig.get_path("purelib")))
     return folder
 
 

@@ -31,18 +31,18 @@ def list_installed(lines):
         yield from map(package.locate_file, {file.parts[0] for file in package.files} - {"..", "__pycache__"})
 
 
-def link_dependencies(folder):
-    """Fill a folder with links to the packages that kubeproof needs without extras, and to no others.
+def link_dependencies(folder, packages):
+    """Fill a folder with links to those entries of `packages` that kubeproof needs without extras, and to no others.
 
     If the folder is on `sys.path`, pip finds them installed.
     """
+    folder.mkdir(exist_ok=True)
     for path in list_installed(PROJECT["dependencies"]):
-        (folder / path.name).symlink_to(path)
+        (folder / path.name).symlink_to(packages / path.name)
 
 
 def copy_packages(lines, folder):
     """Copy the packages that some requirements need into a folder, as hard links if the file system allows that."""
-    folder.mkdir(exist_ok=True)
     for path in list_installed(lines):
         if path.is_dir():
             shutil.copytree(path, folder / path.name, copy_function=_link_or_copy)

@@ -56,7 +56,8 @@ class Job:
     artifact: list[str] | None = None
     sarif: str | None = None
 
-    def run(self, event_name, event, inputs):
+    def run(self, event_name, event, inputs, only=None):
+        """Run all steps, or only those with some ids."""
         definition = yaml.safe_load((self.action / "action.yml").read_text())
         assert inputs.keys() <= definition["inputs"].keys()
         shutil.rmtree(self.disk, ignore_errors=True)
@@ -69,7 +70,8 @@ class Job:
         defaults = {name: declared["default"] for name, declared in definition["inputs"].items()}
         self.context["inputs"] = self._expand_all(defaults | inputs)
         for step in definition["runs"]["steps"]:
-            self.context["steps"][step.get("id")] = self._run_step(step)
+            if only is None or step.get("id") in only:
+                self.context["steps"][step.get("id")] = self._run_step(step)
 
     @property
     def disk(self):

@@ -1,10 +1,14 @@
-"""The GitHub Action installs kubeproof and checks a repository. test_recipes.py runs it as the manual does."""
+"""The GitHub Action checks a repository.
+
+These jobs find an environment in GitHub's cache. That of test_recipes.py starts with an empty cache, and installs kubeproof.
+"""
 
 import hashlib
 import json
 import re
 import shutil
 import subprocess
+import sys
 import tarfile
 from pathlib import Path
 
@@ -16,7 +20,7 @@ from tests.packaging.github import Job, install_python
 from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE, commit, git
 from tests.sampling import sample
 
-pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
+pytestmark = pytest.mark.long
 
 ACTION = yaml.safe_load((ROOT / "action.yml").read_text())
 WORKFLOW = read_block("docs/ci.md", "uses: OWNER/kubeproof@REF")
@@ -27,14 +31,25 @@ WARNING = "::warning title=Confidential values::"
 
 @pytest.fixture(scope="module")
 def machine(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("github")
-    yield folder
-    shutil.rmtree(folder)
+    return tmp_path_factory.mktemp("github")
 
 
 @pytest.fixture(scope="module")
 def python(machine, dependencies):
     return install_python(machine, dependencies)
+
+
+@pytest.fixture(scope="module")
+def action(machine, python, user_variables, tmp_path_factory):
+    """A folder with the action, for which the cache has an environment that runs this checkout."""
+    folder = tmp_path_factory.mktemp("action")
+    shutil.copy(ROOT / "action.yml", folder)
+    job = Job(folder, machine, folder, user_variables, python)
+    job.run("schedule", {}, {}, only=("python", "prepare", "environment"))
+    programs = machine / job.look_up("steps.environment.outputs.cache-primary-key") / "bin"
+    programs.mkdir(parents=True)
+    (programs / "kubeproof").symlink_to(Path(sys.executable).with_name("kubeproof"))
+    return folder
 
 
 @pytest.fixture
@@ -47,12 +62,12 @@ def origin(tmp_path):
 
 
 @pytest.fixture
-def run_action(published, machine, python, user_variables, origin, tmp_path):
-    def run(event_name, event, inputs=None):
+def run_action(action, machine, python, user_variables, origin, tmp_path):
+    def run(event_name, event, inputs=None, action=action):
         """Run the action in a shallow clone of the origin's current branch, as actions/checkout makes it."""
         shutil.rmtree(tmp_path / "workspace", ignore_errors=True)
         git(tmp_path, "clone", "--depth=1", origin.as_uri(), "workspace")
-        job = Job(published, machine, tmp_path / "workspace", user_variables, python)
+        job = Job(action, machine, tmp_path / "workspace", user_variables, python)
         job.run(event_name, event, INPUTS | (inputs or {}))
         print(job.log)
         return job
@@ -166,7 +181,7 @@ def test_a_broken_configuration_closes_no_alert(origin, run_action):
 
 
 @pytest.mark.slow
-def test_a_cached_environment_gets_the_current_version_of_a_further_package(origin, run_action):
+def test_a_cached_environment_gets_the_current_version_of_a_further_package(published, origin, run_action):
     files = {
         "deploy/kubeproof.toml": 'models = ["lock.py"]\n',
         "deploy/lock.py": "import leases\n" + (ROOT / "docs/examples/lock.py").read_text().replace("=False", "=leases.EXPIRE"),
@@ -175,7 +190,7 @@ def test_a_cached_environment_gets_the_current_version_of_a_further_package(orig
     outcomes = []
     for expires in (False, True):
         commit(origin, files | {"deploy/library/leases.py": f"EXPIRE = {expires}\n"})
-        job = run_action("schedule", {}, {"packages": "iniconfig\n./library"})
+        job = run_action("schedule", {}, {"packages": "iniconfig\n./library"}, published)
         outcomes.append((job.look_up("steps.environment.outputs.cache-hit"), job.exit_code))
     assert outcomes == [("false", 0), ("true", 1)]
 
@@ -183,12 +198,12 @@ def test_a_cached_environment_gets_the_current_version_of_a_further_package(orig
 def test_the_cached_environment_depends_on_the_action_and_the_packages(tmp_path, user_variables):
     source = tmp_path / "action/impl/raft.py"
     source.parent.mkdir(parents=True)
-    (tmp_path / "action/action.yml").write_text(yaml.safe_dump(ACTION | {"runs": {"steps": ACTION["runs"]["steps"][:2]}}))
+    shutil.copy(ROOT / "action.yml", tmp_path / "action")
 
     def identify(text, packages=""):
         source.write_text(text)
         job = Job(tmp_path / "action", tmp_path, tmp_path, user_variables)
-        job.run("schedule", {}, {"packages": packages})
+        job.run("schedule", {}, {"packages": packages}, only=("python", "prepare"))
         return job.look_up("steps.prepare.outputs.digest")
 
     first = identify("one")
@@ -198,17 +213,15 @@ def test_the_cached_environment_depends_on_the_action_and_the_packages(tmp_path,
 
 
 def test_the_base_of_a_partial_clone_is_fetched_and_a_foreign_checkout_is_named(origin, tmp_path, user_variables):
-    steps = [step for step in ACTION["runs"]["steps"] if step.get("id") == "base"]
-    (tmp_path / "action.yml").write_text(yaml.safe_dump(ACTION | {"runs": {"steps": steps}}))
     event = open_pull_request(origin, {"deploy/old/web.yaml": DRAINABLE})
     git(origin, "config", "uploadpack.allowFilter", "true")
     git(tmp_path, "clone", "--depth=1", "--filter=blob:none", origin.as_uri(), "workspace")
-    job = Job(tmp_path, tmp_path, tmp_path / "workspace", user_variables)
-    job.run("pull_request", event, {})
+    job = Job(ROOT, tmp_path, tmp_path / "workspace", user_variables)
+    job.run("pull_request", event, {}, only=("base",))
     shutil.rmtree(origin)
     assert "name: old" in git(job.workspace, "show", f"{job.look_up('steps.base.outputs.commit')}:deploy/old/web.yaml")
     job.variables = user_variables | {"GIT_TEST_ASSUME_DIFFERENT_OWNER": "1", "GIT_CONFIG_NOSYSTEM": "1", "HOME": str(tmp_path)}
-    job.run("pull_request", event, {})
+    job.run("pull_request", event, {}, only=("base",))
     assert job.exit_code == 3
     assert job.log.endswith(f"runs: git config --global --add safe.directory {job.workspace}\n")
 

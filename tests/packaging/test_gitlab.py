@@ -14,7 +14,6 @@ from tests.packaging.repositories import BLOCKS_DRAINS, CONFIGURATION, DRAINABLE
 
 pytestmark = [
     pytest.mark.long,
-    pytest.mark.xdist_group("installations"),
     pytest.mark.skipif(sys.platform != "linux", reason="GitLab's job runs in a Linux image"),
 ]
 
@@ -31,7 +30,7 @@ def run_script(script, folder, variables):
 @pytest.fixture(scope="module")
 def variables(user_variables):
     """The environment after the installation."""
-    return user_variables | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONPYCACHEPREFIX": ""}
+    return user_variables | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,6 @@ def installed(request, published, dist, user_variables, tmp_path_factory):
         "PIPX_DEFAULT_BACKEND": "pip",  # It would find uv, and leave the work to it.
         "PIPX_DEFAULT_PYTHON": python,
         "PIPX_HOME": str(folder),
-        "PYTHONPYCACHEPREFIX": "",
         "TMPDIR": str(folder),
         "UV_CONSTRAINT": user_variables["PIP_CONSTRAINT"],
         "UV_PYTHON_DOWNLOADS": "never",

@@ -4,11 +4,11 @@ The steps are the manual's text, with only its placeholders filled in. They run 
 new repository that `kubeproof init` has set up.
 """
 
+import os
 import shutil
 import subprocess
 import sys
 import tempfile
-import venv
 from importlib.metadata import distributions
 from pathlib import Path
 
@@ -17,8 +17,8 @@ import yaml
 from packaging.utils import canonicalize_name
 
 from tests import commands
-from tests.blocks import ROOT, read_block
-from tests.packaging.dependencies import PROJECT, copy_packages
+from tests.blocks import read_block
+from tests.packaging.dependencies import PROJECT, copy_packages, link_dependencies
 from tests.packaging.github import Job, install_python
 from tests.packaging.repositories import BLOCKS_DRAINS, DRAINABLE
 from tests.packaging.users import User
@@ -43,13 +43,15 @@ PIP = (
 
 
 def install(checkout, folder):
-    """Make an environment with pre-commit and a checkout of kubeproof. That of the tests may be readable only for root."""
-    venv.create(folder, symlinks=True)
+    """Make an environment with pre-commit and a checkout of kubeproof, and return its folder of packages.
+
+    That of the tests may be readable only for root, and so may the link of a version manager to its Python.
+    """
+    subprocess.run([os.path.realpath(sys.executable), "-m", "venv", "--without-pip", folder], check=True)
     [packages] = folder.glob("lib/*/site-packages")
     copy_packages([*PROJECT["dependencies"], *PROJECT["optional-dependencies"]["report"], "pre-commit"], packages)
-    (checkout / "tools").mkdir()
-    linker = shutil.copy(ROOT / "tools/link_checkout.py", checkout / "tools")
-    subprocess.run([folder / "bin/python", "-P", linker], check=True)
+    subprocess.run([folder / "bin/python", "-P", checkout / "tools/link_checkout.py"], check=True)
+    return packages
 
 
 @pytest.fixture(scope="module")
@@ -60,10 +62,10 @@ def user(published, user_variables):
         folder = Path(scratch).resolve()
         folder.chmod(0o755)
         home = folder / "home"
-        shutil.copytree(published, home / "published")
+        shutil.copytree(published, home / "published", ignore=shutil.ignore_patterns("dist"))
         # Hard links stay outside of the home, whose files change their owner.
-        install(home / "published", folder / "installed")
-        copy_packages(PROJECT["dependencies"], folder / "dependencies")
+        packages = install(home / "published", folder / "installed")
+        link_dependencies(folder / "dependencies", packages)
         (home / ".gitconfig").write_text("[user]\nname = Test\nemail = test@example.invalid\n")
         private = ("XDG_", "PIP_CACHE_DIR", "PYTHON", "TMPDIR")
         variables = {name: value for name, value in user_variables.items() if not name.startswith(private)}
@@ -81,13 +83,18 @@ def user(published, user_variables):
         yield user
 
 
-@pytest.fixture
-def origin(user):
-    folder = Path(tempfile.mkdtemp(dir=user.home), "origin")
+@pytest.fixture(scope="module")
+def initialized(user):
+    folder = user.home / "initialized"
     (folder / "deploy").mkdir(parents=True)
     (folder / "deploy/web.yaml").write_text(DRAINABLE)
     user.run("git init -b main; $INSTALLED/kubeproof init; git add .; git commit -m Start", folder)
     return folder
+
+
+@pytest.fixture
+def origin(user, initialized):
+    return shutil.copytree(initialized, Path(tempfile.mkdtemp(dir=user.home), "origin"))
 
 
 def propose(user, origin, manifest):
@@ -121,7 +128,7 @@ def test_the_workflow_decides_each_pull_request(user, origin):
     folders = origin.parent.glob("*/kubeproof/lib/*/site-packages")
     versions = {canonicalize_name(each.name): each.version for each in distributions(path=[*map(str, folders)])}
     assert "jinja2" in versions
-    assert {name for name, version in versions.items() if f"{name}=={version}" not in pins} <= {"kubeproof", "pip", "setuptools"}
+    assert {name for name, version in versions.items() if f"{name}=={version}" not in pins} <= {"kubeproof", "pip"}
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="GitLab's job runs in a Linux image")

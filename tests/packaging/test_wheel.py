@@ -10,6 +10,7 @@ import pytest
 from kubeproof.conformance.cli import pages
 from tests.blocks import ROOT
 from tests.packaging.dependencies import PROJECT
+from tests.packaging.release import BUILD_PRODUCTS
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
 
@@ -40,10 +41,12 @@ def test_nothing_is_missing(published, dist):
     assert packed == wanted
 
 
-def test_the_archive_has_the_pages_for_those_who_package_it(dist):
+def test_the_archive_has_the_pages_for_those_who_package_it_and_no_products_of_builds(published, dist):
     with tarfile.open(dist / ARCHIVE) as archive:
         names = {str(Path(name).relative_to(NAME)) for name in archive.getnames()}
     assert names >= {"CHANGELOG.md", "LICENSE", "README.md", "SECURITY.md"}
+    assert all((published / name).exists() for name in BUILD_PRODUCTS)
+    assert names.isdisjoint(BUILD_PRODUCTS)
 
 
 def test_the_description_has_no_links_into_the_repository(dist):
