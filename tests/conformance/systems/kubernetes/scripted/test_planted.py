@@ -7,6 +7,7 @@ import pytest
 
 from benchmarks.mutants.mutations import Mutation, apply
 from kubeproof.conformance.catalogue import load_model_factory
+from kubeproof.conformance.commands.verify.checks import load_faultless
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
@@ -14,7 +15,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore, explore_scenario
 from kubeproof.conformance.scenarios.refine import find_refinement_map, refine
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.scenarios.scenario import Scenario, load
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONFORM
 from kubeproof.conformance.systems.kubernetes.scripted.model import BROKEN_BY_ERRORS
@@ -41,22 +42,38 @@ def row_of(rule: str) -> list[str]:
     return next(row for row in ROWS if row[0] == rule)
 
 
-def explore_with_rules(ids: Sequence[str], script: str, monkeypatch: pytest.MonkeyPatch) -> Result:
-    whole, scenario = SCRIPTS[script](), load(f"scripted-{script}")
+def load_with_more_faults(name: str) -> Iterator[Scenario]:
+    """Yield a script without its faults, and then with them. Most mistakes need none, and each fault is a further execution."""
+    if name.startswith("scripted-"):
+        yield load_faultless(name)
+    yield load(name)
+
+
+def is_rejected(name: str, specification: str, reason: str) -> bool:
+    results = (explore_scenario(name, each, Limits()) for each in load_with_more_faults(name))
+    return any(reason in result.details["refines"][specification]["refused_by"] for result in results)
+
+
+def keep_only_rules(ids: Sequence[str], script: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    whole = SCRIPTS[script]()
     if whole.fixed and any(hazard.id in ids for hazard in whole.hazards):
         whole = whole.fixed
     rules = {**load_all_rules(), **{rule.id: rule for rule in whole.rules}}  # A script may leave its caches less lag.
     monkeypatch.setitem(SCRIPTS, script, lambda: whole._replace(rules=[rules[id_] for id_ in ids], hazards=()))
+
+
+def explore_rules(scenario: Scenario) -> Result:
     scenario.refines, scenario.distinct = [], []
-    return explore_scenario(script, scenario, Limits())
+    return explore_scenario("planted", scenario, Limits())
 
 
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row[0])
 def test_the_rule_finds_its_mistake(row: list[str], plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     rule, script, *mistake = row
     plant(*mistake)
-    result = explore_with_rules([rule], script, monkeypatch)
-    assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
+    keep_only_rules([rule], script, monkeypatch)
+    results = map(explore_rules, load_with_more_faults(f"scripted-{script}"))
+    assert (Verdict.VIOLATED, rule) in ((result.verdict, result.property) for result in results)
 
 
 @pytest.mark.parametrize("script", sample([name for name, make in SCRIPTS.items() if make().hazards], quick=["recounted-quota"]))
@@ -91,7 +108,8 @@ def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypa
     for rule in sorted(ON_REFERENCE - listed):
         unlisted.setdefault(row_of(rule)[1], []).append(rule)
     for script, ids in unlisted.items():
-        result = explore_with_rules(ids, script, monkeypatch)
+        keep_only_rules(ids, script, monkeypatch)
+        result = explore_rules(load(f"scripted-{script}"))
         assert result.verdict is Verdict.HOLDS, result.message
 
 
@@ -108,8 +126,7 @@ def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypa
 def test_the_specification_rejects_the_mistake(rule: str, specification: str, reason: str, plant: Plant) -> None:
     _, script, *mistake = row_of(rule)
     plant(*mistake)
-    result = explore(f"scripted-{script}", (), Limits())
-    assert reason in result.details["refines"][specification]["refused_by"]
+    assert is_rejected(f"scripted-{script}", specification, reason)
 
 
 @pytest.mark.parametrize(
@@ -167,7 +184,7 @@ def test_a_guard_rejects_the_mistake(
     scenario: str, mistake: Sequence[str], specification: str, reason: str, plant: Plant
 ) -> None:
     plant(*mistake)
-    assert reason in explore(scenario, (), Limits()).details["refines"][specification]["refused_by"]
+    assert is_rejected(scenario, specification, reason)
 
 
 @pytest.mark.parametrize(
