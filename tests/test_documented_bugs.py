@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.catalogue import OF_KUBERNETES
+from kubeproof.conformance.commands.verify.checks import load_smallest
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios import track_record
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -21,14 +22,29 @@ IDS = [path.stem for path in list_shipped(BUGS)]
 LARGE = """
     backup-not-marked backup-of-empty-store controller-only-pod-deleted controller-past-readiness election-no-fencing
     election-stale-release election-stale-release-two-leaders etcd-served-before-ready etcd-two-snapshots
-    node-unknown-containers raft-append-response-without-term raft-auto-leave-only-by-proposer raft-auto-leave-repeated
-    raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix raft-commit-older-term-by-counting
-    raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed raft-election-without-joint-quorum
-    raft-entries-applied-over-snapshot raft-joint-conf-state-lost raft-read-index-before-own-commit raft-second-change-admitted
-    raft-vote-erased-on-reset scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost
-    store-lease-revoked-apart store-ranges-dropped
+    lease-stale-leader-revokes node-unknown-containers raft-append-response-without-term raft-auto-leave-only-by-proposer
+    raft-auto-leave-repeated raft-campaign-with-pending-snapshot raft-commit-beyond-matched-prefix
+    raft-commit-older-term-by-counting raft-compacted-prev-term-zero raft-conf-change-applied-when-proposed
+    raft-election-without-joint-quorum raft-entries-applied-over-snapshot raft-joint-conf-state-lost
+    raft-read-index-before-own-commit raft-second-change-admitted raft-truncate-without-conflict raft-vote-erased-on-reset
+    raft-vote-for-shorter-log scheduler-nomination-kept scheduler-place-given-away store-checkpoint-lost
+    store-lease-revoked-apart store-lone-tombstone store-ranges-dropped store-tombstone-compacted watch-starved
 """
 """The controls of these are in the slow tier. A control visits all states, and a search with the bug ends at the violation."""
+SHIPPED_CONTROLS = {
+    "backup-bump-too-small": "backup-restore",
+    "backup-events-skipped": "backup-restore",
+    "backup-restored-twice": "backup-restore",
+    "backup-revisions-repeat": "backup-restore",
+    "backup-without-bump": "backup-restore",
+    "controller-endpoints-stay-wrong": "cluster-endpoints",
+    "controller-ignored-pods": "cluster-rejected-pod",
+    "etcd-read-index-id-reused": "etcd-deposed-leader",
+    "lease-lock-no-fencing": "lease-lock",
+    "raft-pre-vote-answered-with-own-term": "raft-live",
+    "raft-vote-request-before-write": "raft-asynchronous-writes",
+}
+"""The controls of these are costly, and `make verify-full` explores them as quick scenarios."""
 FIXED = ["controller-stale-job"]
 """The default release does not have these."""
 ENDINGS = {
@@ -112,14 +128,24 @@ def test_a_bug_is_found(id_):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("id_", sample(IDS, set(IDS) - set(LARGE.split())))
+@pytest.mark.parametrize("id_", sample(sorted(IDS - SHIPPED_CONTROLS.keys()), set(IDS) - set(LARGE.split())))
 def test_nothing_is_found_without_the_bug(id_, controls):
     scenario = load_with_bug(id_)
-    how = How(refines=tuple(scenario.bug.refused_by))
+    how = How(refines=tuple(scenario.bug.refused_by), lists_hazards=False)
     key = repr(scenario.control()), how.refines
     if key not in controls:
         controls[key] = explore_scenario(id_, scenario.control(), Limits(), how)
     assert controls[key].verdict == "holds", controls[key].message
+
+
+@pytest.mark.parametrize(("id_", "name"), SHIPPED_CONTROLS.items())
+def test_a_shipped_scenario_is_the_control(id_, name):
+    scenario, shipped = load_with_bug(id_), load_smallest(name)
+    control = scenario.control()
+    assert name in [path.stem for path in list_shipped()]
+    assert (shipped.identity(), shipped.forbid) == (control.identity(), control.forbid)
+    assert (shipped.expected, shipped.leaves_out) == ("holds", [])
+    assert {*shipped.refines} >= {*control.refines, *scenario.bug.refused_by}
 
 
 @pytest.mark.long
