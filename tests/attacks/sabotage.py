@@ -4,9 +4,9 @@ import gc
 import os
 import signal
 import sys
-import threading
 from itertools import count
 from pathlib import Path
+from sys import monitoring
 from types import FunctionType
 from typing import NamedTuple
 
@@ -47,20 +47,17 @@ def take_census(file):
     """Write a line for the first call of each function, and for each look at the limits."""
     descriptor = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
     main = os.getpid()
-    called = set()
-    os.register_at_fork(after_in_child=called.clear)
+    os.register_at_fork(after_in_child=monitoring.restart_events)
 
-    def note(frame, _event, _argument):
-        code = frame.f_code
-        if id(code) in called and code is not Limits.check_time.__code__:
-            return
-        called.add(id(code))
-        function = Function(frame.f_globals.get("__name__", ""), code.co_qualname)
+    def note(code, _offset):
+        function = Function(sys._getframe(1).f_globals.get("__name__", ""), code.co_qualname)
         if function.module.startswith("kubeproof.") and not function.module.startswith(OUTPUT) and function.find():
             os.write(descriptor, f"{os.getpid() - main} {function.module} {function.name}\n".encode())
+        return None if code is Limits.check_time.__code__ else monitoring.DISABLE
 
-    threading.settrace(note)
-    sys.settrace(note)
+    monitoring.use_tool_id(monitoring.DEBUGGER_ID, "census")
+    monitoring.register_callback(monitoring.DEBUGGER_ID, monitoring.events.PY_START, note)
+    monitoring.set_events(monitoring.DEBUGGER_ID, monitoring.events.PY_START)
 
 
 def read_census(file):
