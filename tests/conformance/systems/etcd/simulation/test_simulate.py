@@ -42,8 +42,9 @@ def test_many_clusters_keep_their_promises(first: int) -> None:
     assert failed == []
 
 
-def test_a_run_is_repeated_and_checked(tmp_path: Path) -> None:
+def test_a_run_is_repeated_and_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The same plan gives the same bytes, which `kubeproof check` judges in the same way."""
+    monkeypatch.setitem(run_into.__globals__, "FAULTS_S", 24)  # `verify --shipped` pins the bytes of whole simulations.
     plan, written, again = make_plan(3, 1, [], ["keys_only_without_lease"]), io.BytesIO(), io.BytesIO()
     outcome = run_into(plan, Limits(), written)
     repeat = remake(plan.options())
