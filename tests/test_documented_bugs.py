@@ -131,7 +131,7 @@ def test_a_bug_is_found(id_):
 @pytest.mark.parametrize("id_", sample(sorted(IDS - SHIPPED_CONTROLS.keys()), set(IDS) - set(LARGE.split())))
 def test_nothing_is_found_without_the_bug(id_, controls):
     scenario = load_with_bug(id_)
-    how = How(refines=tuple(scenario.bug.refused_by), lists_hazards=False)
+    how = How(refines=tuple(scenario.bug.refused_by))
     key = repr(scenario.control()), how.refines
     if key not in controls:
         controls[key] = explore_scenario(id_, scenario.control(), Limits(), how)
