@@ -29,10 +29,17 @@ def explain_refusal(spec: Specification, script: Script, wrong: Run, limit_s: fl
     for number, failed in enumerate(_replay(spec, wrong), start=1):
         # As long as the specification follows the mutant's run, that run shows that the prefix is possible.
         has_diverged = has_diverged or bool(failed)
-        if has_diverged and run(spec, Script(script.steps[:number], script.sizes, script.given), TRUE, limit_s) is None:
+        if has_diverged and not _allows_prefix(spec, script, number, limit_s):
             guards = f", by {', '.join(failed)}" if failed else ""
             return f"{spec.name} refuses step {number}, {wrong.steps[number - 1].action}{guards}"
     return f"{spec.name} allows all steps, but they do not have this outcome"
+
+
+def _allows_prefix(spec: Specification, script: Script, length: int, limit_s: float) -> bool:
+    """Whether the specification has a run of the first steps of a script that it refuses as a whole."""
+    if length == len(script.steps) and script.ends is TRUE:
+        return False
+    return run(spec, Script(script.steps[:length], script.sizes, script.given), TRUE, limit_s) is not None
 
 
 def _replay(spec: Specification, wrong: Run) -> Iterator[list[str]]:

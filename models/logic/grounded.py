@@ -410,7 +410,7 @@ def negate(condition: Condition) -> Condition:
 
 def is_true_in(model: Any, condition: Condition) -> bool:
     """Return whether the condition is true in a model."""
-    return condition if isinstance(condition, bool) else z3.is_true(model.eval(condition, model_completion=True))
+    return condition if isinstance(condition, bool) else z3_terms.is_true(model, condition)
 
 
 def _make_unknown_number(name: str, domain: Sort) -> Any:

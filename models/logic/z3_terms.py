@@ -17,6 +17,8 @@ _context = z3.main_ctx()
 _ref = _context.ref()
 _counter = z3.SimpleSolver()
 """It never solves anything, so it has few statistics besides those of the context."""
+_TRUE_ID: int = z3.BoolVal(True).get_id()
+"""It is the same in every context, because Z3 makes this term when it creates one."""
 _shared: list[tuple[Made, Callable[[], Made]]] = []
 
 
@@ -97,6 +99,11 @@ def identify(model: Any, term: Made) -> int:
     value = (z3.Ast * 1)()
     z3.Z3_model_eval(_ref, model.model, term.ast, True, value)
     return z3.Z3_get_ast_id(_ref, value[0])
+
+
+def is_true(model: Any, formula: Made) -> bool:
+    """Whether a formula holds in a model."""
+    return identify(model, formula) == _TRUE_ID
 
 
 def proposition(name: str) -> Made:

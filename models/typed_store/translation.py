@@ -12,8 +12,6 @@ from kubeproof.models.typed_store.terms import Attribute, Exists, Literal, Same,
 
 YES: Made = z3_terms.share(lambda: z3.BoolVal(True))
 NO: Made = z3_terms.share(lambda: z3.BoolVal(False))
-_YES_ID: int = YES.get_id()
-"""It is the same in every context, because Z3 makes this term when it creates one."""
 
 Values = Mapping[Version | Variable, Any]
 """A term for each variable, and for each version something with the method `get(field, key)`."""
@@ -37,11 +35,6 @@ def any_of(parts: Iterable[Made]) -> Made:
 def differ(left: Made, right: Made) -> Made:
     """Return the formula that two terms are not equal."""
     return negation(equality(left, right))
-
-
-def is_true(model: Any, formula: Made) -> bool:
-    """Whether a formula holds in a model."""
-    return z3_terms.identify(model, formula) == _YES_ID
 
 
 def translate(

@@ -11,7 +11,8 @@ import z3
 from kubeproof.models.logic import deadline, z3_terms
 from kubeproof.models.logic.budgets import Meter, solve_within
 from kubeproof.models.logic.deadline import limit_time, solve_in_time
-from kubeproof.models.typed_store.translation import NO, YES, is_true
+from kubeproof.models.logic.z3_terms import is_true
+from kubeproof.models.typed_store.translation import NO, YES
 
 
 def place_pigeons(holes):

@@ -77,10 +77,10 @@ def _is_useful(helper: Helper) -> bool:
 
 def fold(expression: Any, helpers: Sequence[Helper]) -> Any:
     """Replace each part that a helper has built by a call of that helper."""
-    for helper in helpers:
+    for helper in [each for each in helpers if type(each.body) is type(expression)]:
         if (call := _match(helper, expression)) is not None:
             return call
-        if isinstance(expression, And | Or) and type(helper.body) is type(expression):
+        if isinstance(expression, And | Or):
             expression = type(expression)(_fold_neighbours(helper, expression))
     return with_children(expression, tuple(fold(part, helpers) for part in children(expression)))
 
@@ -89,7 +89,7 @@ def _fold_neighbours(helper: Helper, junction: And | Or) -> tuple[Formula, ...]:
     """Conjunctions and disjunctions are flattened when they are built, so a helper's parts stand between others."""
     parts = list(junction.parts)
     length = len(children(helper.body))
-    for start in range(len(parts)):
+    for start in range(len(parts) - length + 1):
         call = _match(helper, type(junction)(tuple(parts[start : start + length])))
         if call is not None:
             parts[start : start + length] = [call]

@@ -4,13 +4,13 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import Any
 
-from kubeproof.models.logic.z3_terms import Made, identify
+from kubeproof.models.logic.z3_terms import Made, identify, is_true
 from kubeproof.models.typed_store.concrete import Bindings, Invented, Stored
 from kubeproof.models.typed_store.decisions import Step
 from kubeproof.models.typed_store.proof.queries import Query
 from kubeproof.models.typed_store.proof.symbols import AnyVersion
 from kubeproof.models.typed_store.terms import FLAG, Field, ValueType, Version
-from kubeproof.models.typed_store.translation import Values, is_true
+from kubeproof.models.typed_store.translation import Values
 
 
 @dataclass(frozen=True)

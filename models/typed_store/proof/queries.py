@@ -14,11 +14,11 @@ import z3
 from kubeproof.models.logic import z3_terms
 from kubeproof.models.logic.deadline import check_time, solve_in_time
 from kubeproof.models.logic.unbounded import Status
-from kubeproof.models.logic.z3_terms import Made, implication
+from kubeproof.models.logic.z3_terms import Made, implication, is_true
 from kubeproof.models.typed_store.kinds import Kind
 from kubeproof.models.typed_store.proof.symbols import AnyVersion, Symbols
 from kubeproof.models.typed_store.terms import ValueType
-from kubeproof.models.typed_store.translation import YES, all_of, is_true
+from kubeproof.models.typed_store.translation import YES, all_of
 
 
 class Effort(NamedTuple):

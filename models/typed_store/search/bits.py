@@ -6,12 +6,12 @@ from typing import Any, NamedTuple
 import z3
 
 from kubeproof.models.logic import z3_terms
-from kubeproof.models.logic.z3_terms import Made, equality, negation
+from kubeproof.models.logic.z3_terms import Made, equality, is_true, negation
 from kubeproof.models.typed_store.concrete import Invented
 from kubeproof.models.typed_store.kinds import Kind
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.terms import FLAG, Field, ValueType
-from kubeproof.models.typed_store.translation import NO, all_of, is_true
+from kubeproof.models.typed_store.translation import NO, all_of
 
 POSITION = z3_terms.share(lambda: z3.BitVecSort(5))
 """The position of a write in a run, or the number of writes before a moment."""

@@ -10,7 +10,7 @@ from kubeproof.models.logic import z3_terms
 from kubeproof.models.logic.counterexamples import ReadersDisagree
 from kubeproof.models.logic.deadline import check_time, solve_in_time
 from kubeproof.models.logic.formulas import Formula, Not
-from kubeproof.models.logic.z3_terms import Made, implication, negation
+from kubeproof.models.logic.z3_terms import Made, implication, is_true, negation
 from kubeproof.models.typed_store.decisions import Property, Step
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.replay import History, Impossible, find_violation
@@ -19,7 +19,7 @@ from kubeproof.models.typed_store.search.frames import Frame, find_among, list_v
 from kubeproof.models.typed_store.search.one_process import OneProcess
 from kubeproof.models.typed_store.search.reductions import Reductions
 from kubeproof.models.typed_store.terms import Exists, Variable, Version
-from kubeproof.models.typed_store.translation import all_of, any_of, differ, is_true, translate
+from kubeproof.models.typed_store.translation import all_of, any_of, differ, translate
 
 Goal = Property | Step
 """A property to violate, or a step to take."""

@@ -8,14 +8,14 @@ from typing import Any
 import z3
 
 from kubeproof.models.logic.formulas import Formula
-from kubeproof.models.logic.z3_terms import Made, equality, implication, negation
+from kubeproof.models.logic.z3_terms import Made, equality, implication, is_true, negation
 from kubeproof.models.typed_store.decisions import Choose, Freshness, Guard, Miss, Operation, Precondition, Read, Step, Write
 from kubeproof.models.typed_store.kinds import Kind
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.replay import Move
 from kubeproof.models.typed_store.search.bits import POSITION, Codes, Register
 from kubeproof.models.typed_store.terms import ValueType, Variable, Version
-from kubeproof.models.typed_store.translation import all_of, any_of, differ, is_true, translate
+from kubeproof.models.typed_store.translation import all_of, any_of, differ, translate
 
 
 class Frame:
