@@ -147,7 +147,7 @@ def prove_file(name: str, wanted: str | None, how: ProofOptions, limits: Limits)
     try:
         with apply_limits(limits), import_declaration(name) as file, use_new_context():
             if isinstance(file, DesignFile):
-                return prove_design(name, file, wanted, how.opinion, how.forbidden)
+                return prove_design(name, file, wanted, how)
             return _prove_specification(name, file, wanted, _isolate(how), limits)
     except INTERRUPTIONS as reason:
         return [report_gap(name, "proof", make_gap(reason), make_proof_details(name, 0, 0))]

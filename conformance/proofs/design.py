@@ -15,7 +15,7 @@ A part of a property or goal cannot matter, and makes the result unknown, in the
 """
 
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 
 from msgspec import structs
 
@@ -32,7 +32,7 @@ from kubeproof.conformance.proofs.design_results import (
     start_attempt,
     start_claim,
 )
-from kubeproof.conformance.proofs.work import EVERY_ACTION
+from kubeproof.conformance.proofs.work import EVERY_ACTION, ProofOptions
 from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.run.results.details.proof import STOPS_WRITING, DesignRemedy
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
@@ -40,7 +40,6 @@ from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.workers.interruptions import INTERRUPTIONS, make_gap
 from kubeproof.models.logic.counterexamples import ReadersDisagree
-from kubeproof.models.logic.prover import Opinion
 from kubeproof.models.logic.specification import Strength
 from kubeproof.models.typed_store import story
 from kubeproof.models.typed_store.assumptions import list_assumptions, list_further_owners
@@ -64,9 +63,7 @@ from kubeproof.models.typed_store.verification import GLANCE, QUICK, Verificatio
 OPINION_S = 60.0
 
 
-def prove_design(
-    subject: str, file: DesignFile, wanted: str | None, opinion: Opinion | None, forbidden: Collection[str] = ()
-) -> list[Result]:
+def prove_design(subject: str, file: DesignFile, wanted: str | None, how: ProofOptions) -> list[Result]:
     """Return a result for each property, or for the one that is `wanted`, and one for the decisions. Raises InvalidInput."""
     design = file.design
     claims = {name: claim for name, claim in (design.properties | design.goals).items() if name not in design.unproven}
@@ -86,7 +83,7 @@ def prove_design(
     if wanted not in (None, *names):
         raise InvalidInput(subject, None, f"--property: {explain_unknown_value(str(wanted), names)}")
     with share_lemmas():
-        return [attempt.conclude(subject) for attempt in _DesignProof(file, opinion, forbidden).run(wanted)]
+        return [attempt.conclude(subject) for attempt in _DesignProof(file, how).run(wanted)]
 
 
 def _reject(file: DesignFile, origin: Origin, problem: str) -> InvalidInput:
@@ -97,14 +94,15 @@ def _reject(file: DesignFile, origin: Origin, problem: str) -> InvalidInput:
 class _DesignProof:
     """The work on one design, and its results."""
 
-    def __init__(self, file: DesignFile, opinion: Opinion | None, forbidden: Collection[str]) -> None:
+    def __init__(self, file: DesignFile, how: ProofOptions) -> None:
         self._file = file
-        self._opinion = opinion
+        self._opinion = how.opinion
+        self._advises_on_hazards = how.advises_on_hazards
         self._outline = Outline.of(file.design)
         self._steps = [step for step in self._outline.steps if step.decision in file.design.decisions.values()]
         self._work = Verification(self._outline, self._steps, self._ask_opinion, file.design.hazards)
         self._goals = GoalResults(file, self._outline, self._ask_opinion)
-        self._hazards = HazardResults(file, self._outline, forbidden, self._ask_opinion)
+        self._hazards = HazardResults(file, self._outline, how.forbidden, self._ask_opinion)
         self._loop: Loop | None = None
         """One that a design without a goal has. That is no violation, since such a design may omit conditions of its code."""
         self._idle_guards: list[Place] = []
@@ -141,7 +139,8 @@ class _DesignProof:
                 self._work.run()
             for claim in violated:
                 self._work.runs[claim] = simplify(self._outline, claim, self._work.runs[claim])
-                self._remedies[claim] = find_remedy(self._outline, claim, self._work.runs[claim], self._is_harmless)
+                if self._advises_on_hazards or claim.name not in self._file.design.hazards:
+                    self._remedies[claim] = find_remedy(self._outline, claim, self._work.runs[claim], self._is_harmless)
         except INTERRUPTIONS as reason:
             self._stopped_by = make_gap(reason)
         attempts = [*map(self._assess_property, claims)]

@@ -104,6 +104,8 @@ class ProofOptions:
     """What these have fixed is reported as met. No obligation depends on them."""
     forbidden: Sequence[str] = ()
     """The hazards of designs that count as violations."""
+    advises_on_hazards: bool = True
+    """Whether remedies are also tested for the declared hazards of designs. No verdict depends on them."""
     isolates: bool = False
     """Whether each batch of tasks has a new context of Z3, so that no outcome depends on what its worker has done before."""
     effort: int = 1

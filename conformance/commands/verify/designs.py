@@ -50,7 +50,7 @@ def list_logs(name: str) -> list[Path]:
 def prove_shipped(name: str, limits: Limits) -> list[Result]:
     """Return a result for each property, goal and hazard, named as those of the other specifications are."""
     file = str(locate_design(name))
-    results = prove_file(file, None, ProofOptions(), limits)
+    results = prove_file(file, None, ProofOptions(advises_on_hazards=False), limits)
     return [replace(result, subject=result.subject.replace(file, name)) for result in results]
 
 

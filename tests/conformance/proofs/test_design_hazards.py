@@ -77,6 +77,17 @@ def test_a_hazard_that_needs_a_fault_passes_with_its_cause_and_advice(prove):
     assert "it had read plan1 as of step" in problem.steps[-1]
 
 
+@pytest.mark.parametrize(
+    ("declared", "verdict", "sought"), [(HAZARD, Verdict.HOLDS, 0), ("", Verdict.VIOLATED, 1)], ids=["hazard", "bug"]
+)
+def test_without_advice_on_hazards_only_a_bug_gets_a_remedy(tmp_path, monkeypatch, declared, verdict, sought):
+    calls = []
+    monkeypatch.setattr("kubeproof.conformance.proofs.design.find_remedy", lambda *arguments: calls.append(arguments))
+    (tmp_path / "design.py").write_text(BACKUPS.replace(HAZARD, declared))
+    result, *_ = prove_file(str(tmp_path / "design.py"), None, ProofOptions(advises_on_hazards=False), Limits())
+    assert (result.verdict, len(calls)) == (verdict, sought)
+
+
 def test_a_forbidden_hazard_fails(prove):
     hazard, _ = prove(BACKUPS, "none_while_paused")
     assert (hazard.verdict, list_problems(hazard)[0].heading) == (Verdict.VIOLATED, Heading.FAILING_HAZARD)
