@@ -1,6 +1,7 @@
 """Readers of the same formula agree: the compiled evaluator, a naive one, SAT over a few elements, and Z3."""
 
 from collections.abc import Callable, Mapping
+from functools import cache
 from itertools import combinations, product
 from typing import Any
 
@@ -54,35 +55,53 @@ UNIVERSES: dict[type[Element], tuple[Any, ...]] = {Thing: universe(Thing, 2), St
 RELATIONS = (marked, related, other)
 
 
+# Hypothesis takes longer to validate a new strategy than to draw from it, so each is made once.
+
+
+@cache
+def choices(*values: Any) -> st.SearchStrategy[Any]:
+    return st.sampled_from(values)
+
+
+@cache
+def subsets(relation: Relation) -> st.SearchStrategy[list[Any]]:
+    return st.lists(choices(*places(relation)), unique=True)
+
+
+@cache
+def make_variable(place: int, sort: type[Element]) -> Variable:
+    return Variable(f"x{place}", sort)
+
+
+@cache
 @st.composite
 def terms(draw: st.DrawFn, sort: type[Element], scope: tuple[Variable, ...], depth: int) -> Any:
     known: list[Any] = [each for each in scope if each.sort is sort]
     if sort is Step:
         known.append(first)
         if any(each.sort is Thing for each in scope):
-            known.append(step_of(draw(st.sampled_from([each for each in scope if each.sort is Thing]))))
+            known.append(step_of(draw(choices(*(each for each in scope if each.sort is Thing)))))
         if depth > 0 and draw(st.integers(0, 5)) == 0:
             condition = draw(formulas(scope, depth - 1))
             return ite(condition, draw(terms(Step, scope, 0)), draw(terms(Step, scope, 0)))
-    return draw(st.sampled_from(known))
+    return known[draw(choices(*range(len(known))))]
 
 
+@cache
 @st.composite
 def formulas(draw: st.DrawFn, scope: tuple[Variable, ...] = (), depth: int = 4) -> Formula:
     """A formula whose free variables are in scope."""
     has_thing = any(each.sort is Thing for each in scope)
-    kind = draw(st.sampled_from(["quantified"] * 3 + ["not", "and", "or", "atom", "atom"] if depth else ["atom"]))
+    kind = draw(choices(*["quantified"] * 3, "not", "and", "or", "atom", "atom")) if depth else "atom"
     if kind == "quantified" or (kind == "atom" and depth and not has_thing):
-        sort = draw(st.sampled_from([Thing, Step]))
-        variable = Variable(f"x{len(scope)}", sort)
+        variable = make_variable(len(scope), draw(choices(Thing, Step)))
         return Quantified(draw(st.booleans()), (variable,), draw(formulas((*scope, variable), max(0, depth - 1))))
     if kind == "not":
         return Not(draw(formulas(scope, depth - 1)))
     if kind in ("and", "or"):
         parts = tuple(draw(formulas(scope, depth - 1)) for _ in range(draw(st.integers(0, 3))))
         return And(parts) if kind == "and" else Or(parts)
-    atoms = [LessOrEqual, Equal, *(RELATIONS if has_thing else ())]
-    atom = draw(st.sampled_from(atoms))
+    atom = draw(choices(LessOrEqual, Equal, *(RELATIONS if has_thing else ())))
     if isinstance(atom, Relation):
         return atom(*(draw(terms(sort, scope, 1 if depth else 0)) for sort in atom.sorts))
     made: Formula = atom(draw(terms(Step, scope, 1 if depth else 0)), draw(terms(Step, scope, 0)))
@@ -91,8 +110,8 @@ def formulas(draw: st.DrawFn, scope: tuple[Variable, ...] = (), depth: int = 4) 
 
 @st.composite
 def structures(draw: st.DrawFn) -> Structure:
-    relations = {each: set(draw(st.lists(st.sampled_from(places(each)), unique=True))) for each in RELATIONS}
-    steps = st.sampled_from(UNIVERSES[Step])
+    relations = {each: set(draw(subsets(each))) for each in RELATIONS}
+    steps = choices(*UNIVERSES[Step])
     values = {step_of: {at: draw(steps) for at in places(step_of)}, first.symbol: {(): draw(steps)}}
     return Structure.known(UNIVERSES, relations, values)
 

@@ -9,7 +9,7 @@ from kubeproof.models import lease_reads as leases
 from kubeproof.models import raft as consensus
 from kubeproof.models import reads as read_index
 from kubeproof.models.lease_reads import lease_reads
-from kubeproof.models.logic import Formula, Specification, forall
+from kubeproof.models.logic import Formula, Specification, forall, hints
 from kubeproof.models.logic.formulas import Or, Variable
 from kubeproof.models.logic.obligations import Obligation
 from kubeproof.models.logic.satisfiable import violation
@@ -33,7 +33,7 @@ def of_both(names: str) -> list[tuple[Specification, str]]:
 
 @each_spec
 def test_each_guard_is_needed_or_declared_redundant(spec: Specification) -> None:
-    breaker = Breaker(SPECS)
+    breaker = Breaker(SPECS, {spec.name: hints.load(spec.name)})
     for change in changes(spec):
         if change.mutant in spec.mutants:
             continue  # test_specifications.py checks these.

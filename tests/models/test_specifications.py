@@ -64,7 +64,9 @@ def claims_of(spec):
 
 
 @every
-def test_hints_are_up_to_date(spec: Specification) -> None:
+def test_hints_are_up_to_date(spec: Specification, monkeypatch: pytest.MonkeyPatch) -> None:
+    # A fingerprint is that of the goal alone, and the facts about sums take long to state.
+    monkeypatch.setattr("kubeproof.models.logic.obligations.sum_facts", lambda *_: {})
     known = hints.load(spec.name)
     stale = [name for name, (print_, _) in known.proofs.items() if obligation(spec, name).fingerprint() != print_]
     cure = f"run `kubeproof prove {spec.name} --update-hints`"

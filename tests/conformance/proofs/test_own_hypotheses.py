@@ -5,7 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.proofs import custom
 from kubeproof.conformance.proofs.releases import read_releases
+from kubeproof.conformance.proofs.work import ProofOptions
+from kubeproof.conformance.run.limits import Limits
 from kubeproof.spec import Hypothesis
 from tests.commands import run
 
@@ -63,7 +66,15 @@ def test_a_deleted_hypothesis_gives_a_run_that_replays(prove, tmp_path, source, 
     assert json.loads(replayed.stdout)["reproduced"]["property"] == claim
 
 
-def test_a_found_invariant_has_the_hypotheses_and_an_older_file_need_not_repeat_them(prove):
+def test_a_found_invariant_has_the_hypotheses_and_an_older_file_need_not_repeat_them(tmp_path, monkeypatch):
+    for budget in ("SHORT_SEARCH_S", "RECHECK_S"):  # There is no run to find.
+        monkeypatch.setattr(custom, budget, 0.1)
+
+    def prove(source):
+        (tmp_path / "own.py").write_text(source)
+        results = custom.prove_file(str(tmp_path / "own.py"), None, ProofOptions(), Limits())
+        return {result.subject.split()[-1]: result.as_json() for result in results}
+
     found = prove(CHAIN)["only_good"]["strengthening"]
     assert "@spec.invariant(assumes=[H])" in found
     results = prove(CHAIN + found.replace("(assumes=[H])", ""))

@@ -2,12 +2,20 @@
 
 import pytest
 
+from kubeproof.models.logic.z3_terms import use_new_context
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.remedies import find_remedy
 from kubeproof.models.typed_store.verification import GLANCE, Verification
 from tests.blocks import read_block
 from tests.models.typed_store.variants import FENCED, NO_LEAK, RIGHT, WRONG, Variant, load
 from tests.sampling import sample
+
+
+@pytest.fixture(autouse=True)
+def isolate_solver():
+    """As in `prove`. Otherwise the work depends on what earlier tests have asked Z3."""
+    with use_new_context():
+        yield
 
 
 def refute(name):
