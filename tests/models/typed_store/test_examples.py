@@ -18,6 +18,7 @@ def isolate_solver():
         yield
 
 
+@use_new_context()
 def refute(name):
     whole = Outline.of(load(WRONG[name].write_source()))
     claim = whole.properties[-1]
