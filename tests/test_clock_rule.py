@@ -33,6 +33,8 @@ EXCEPTIONS = {
     "conformance/cli/wrong_files.py": "It looks for a hint about a file that a command cannot read.",
     "conformance/commands/explore/stepping.py": "It keeps an interactive page responsive.",
     "conformance/run/disk/kept.py": "It dates a kept result.",
+    "conformance/commands/verify/running.py": "It dates a kept result.",
+    "conformance/reuse/batches.py": "It chooses when to save.",
     "conformance/run/text/progress.py": "It shows progress.",
     "conformance/commands/manifests/job.py": "It shows progress.",
     "conformance/explore/asking.py": "It chooses the process that computes a pure step.",

@@ -21,7 +21,7 @@ PACKAGES = ("kubeproof.impl", "kubeproof.conformance", "kubeproof.conformance.sy
 CODE = re.compile(r'"(conformance(?:\.\w+)+(?::\w+)?)"')
 MODELS_MAY_IMPORT = {"z3"}
 
-ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation"}
+ENGINES = {"run", "explore", "refinement", "proofs", "histories", "workers", "validation", "reuse"}
 ABOVE_SUBJECTS = {"catalogue", "check", "scenarios", "outages", "manifests", "interactive", "commands", "cli"}
 SHARED_BY_KUBERNETES = {f"systems/kubernetes/{folder}" for folder in ("objects", "rules", "in_process", "inputs")}
 

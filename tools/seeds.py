@@ -16,7 +16,7 @@ from kubeproof.conformance.commands.verify.claims import get_subject
 from kubeproof.conformance.commands.verify.membership import find_parts_of_scenario
 from kubeproof.conformance.commands.verify.parts import PART_IDS, Part, select_parts
 from kubeproof.conformance.commands.verify.selection import list_full_checks
-from kubeproof.conformance.commands.verify.shipped import run_groups
+from kubeproof.conformance.commands.verify.shipped import make_plan, run_groups
 from kubeproof.conformance.commands.verify.simulations import DIGESTS, hash_run, list_pinned_seeds, list_pinned_systems
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -41,7 +41,7 @@ def pin(parts: Sequence[Part], jobs: int) -> list[Path]:
 
 
 def _require_no_violation(parts: Sequence[Part], jobs: int) -> None:
-    for name, results in run_groups(Limits, jobs=jobs, parts=parts):
+    for name, results in run_groups(make_plan(parts), Limits, jobs=jobs):
         print(f"checking the {name}", flush=True)
         if failed := [result for result in results if not has_expected_outcome(result)]:
             raise Refusal(f"the full job fails\n\n{format_plain_text([*map(present_shipped, failed)], offers_verbose=False)}")

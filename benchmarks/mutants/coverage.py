@@ -40,9 +40,12 @@ def load_checks() -> Mapping[str, Callable[[], str]]:
 def preload_checks() -> Mapping[str, Callable[[], str]]:
     """Return the checks, and also load the machine code of the search, which each fork would load anew."""
     checks = load_checks()
-    from kubeproof.conformance.commands.verify.checks import load_search
+    from kubeproof.conformance.commands.verify.checks import explore_smallest
+    from kubeproof.conformance.explore.compiled.compiling import force_machine_code
+    from kubeproof.conformance.run.limits import Limits
 
-    load_search()
+    with force_machine_code():
+        explore_smallest("two-phase-commit", Limits())  # It executes nothing of impl/.
     return checks
 
 

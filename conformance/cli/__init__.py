@@ -13,6 +13,11 @@ from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.run.process.platforms import UNSUPPORTED, is_supported
 
 if is_supported():
+    if "--shipped" in sys.argv:
+        # Its checks depend on all that this process executes, so that is noted before any more of it is imported.
+        from kubeproof.conformance.reuse.watching import Watcher, watch_from_start
+
+        watch_from_start(Watcher())
     with pause_collector():
         from kubeproof.conformance.cli.main import main
 else:

@@ -74,10 +74,11 @@ def files(tmp_path, monkeypatch):
 
 
 def pin_after(monkeypatch, result):
-    def run_groups(_limits, *, jobs, parts):
-        assert (jobs, parts) == (1, select_parts("raft"))
+    def run_groups(plan, _limits, *, jobs):
+        assert (jobs, plan) == (1, select_parts("raft"))
         yield "explorations", [result]
 
+    monkeypatch.setattr(seeds, "make_plan", lambda parts: parts)
     monkeypatch.setattr(seeds, "run_groups", run_groups)
     return seeds.pin(select_parts("raft"), 1)
 

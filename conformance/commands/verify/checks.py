@@ -20,7 +20,7 @@ from kubeproof.conformance.commands.verify.components import DESIGNS
 from kubeproof.conformance.commands.verify.designs import check_logs, explore_shipped
 from kubeproof.conformance.commands.verify.long_runs import PLANTED, check_planted, check_reference
 from kubeproof.conformance.commands.verify.simulations import Simulation, check_pinned, list_pinned_seeds, list_pinned_systems
-from kubeproof.conformance.explore.compiled.compiling import expect_states, force_machine_code
+from kubeproof.conformance.explore.compiled.compiling import expect_states
 from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.run.disk.unfinished import PACKAGE
 from kubeproof.conformance.run.limits import Limits
@@ -135,12 +135,6 @@ def load_faultless(name: str) -> Scenario:
 def explore_smallest(name: str, limits: Limits) -> Result:
     """Explore a shipped scenario at its smallest pinned size, and check the specifications that it refines."""
     return explore_with_refinements(name, load_smallest(name), limits)
-
-
-def load_search() -> None:
-    """Load or compile the machine code of the search, with a model that executes nothing of impl/."""
-    with force_machine_code():
-        explore_smallest("two-phase-commit", Limits())
 
 
 def explore_with_refinements(

@@ -36,7 +36,7 @@ from kubeproof.conformance.run.disk.files import write_atomically
 from kubeproof.conformance.run.disk.output_kinds import DIFF, SUMMARY
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
-from kubeproof.conformance.run.text.progress import show_position
+from kubeproof.conformance.run.text.progress import log_progress, show_position
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -151,7 +151,8 @@ def print_groups(
     overview = Overview(None if report.as_json else print_note, skipped, parts)
     take = partial(report.take, present=present_shipped)
     taken = (presenter for name, results in groups for presenter in overview.follow_group(name, map(take, results)))
-    return _end(report, taken, overview.diagnose, summary)
+    with log_progress("running checks", print_note):
+        return _end(report, taken, overview.diagnose, summary)
 
 
 def _run_jobs(report: Report, jobs: Iterable[Job], limits: Callable[[], Limits]) -> Iterator[AnyPresenter]:

@@ -43,13 +43,14 @@ PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group of what ships with kubeproof."""
     parts = select_parts(options.part)  # A slip is reported before the reference is imported.
-    from kubeproof.conformance.commands.verify.shipped import describe_skipped, run_groups
+    from kubeproof.conformance.commands.verify.shipped import make_plan, run_groups
 
     execution.keep_runs()
-    for line in (describe_skipped(is_quick=options.quick, parts=parts) or "").splitlines():
+    plan = make_plan(parts, is_quick=options.quick)
+    for line in plan.skipped:
         execution.tell(line)
     limits = Limits(options.time_limit, options.memory_limit, is_for_all=True)
-    return run_groups(limits.restart, execution.cluster, jobs=execution.jobs, is_quick=options.quick, parts=parts)
+    return run_groups(plan, limits.restart, execution.cluster, jobs=execution.jobs)
 
 
 class Verification:

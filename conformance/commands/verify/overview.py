@@ -3,7 +3,6 @@
 Only a failure is diagnosed by its presenter. What has passed is counted, mainly in the table of totals.py.
 """
 
-import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -19,12 +18,12 @@ from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.presenter import AnyPresenter, count_passed
 from kubeproof.conformance.report.problems import list_gap_reasons, make_fixes
-from kubeproof.conformance.report.together import diagnose_all, format_time, has_failed
+from kubeproof.conformance.report.together import diagnose_all, has_failed
 from kubeproof.conformance.run.results.gaps import GapKind, name_reached_limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.text.english import format_count
-from kubeproof.conformance.run.text.progress import is_progress_shown, show_position
+from kubeproof.conformance.run.text.progress import is_progress_shown
 from kubeproof.conformance.scenarios.findings import UNVIOLATED
 
 CHANGES_MAX = 5
@@ -41,22 +40,18 @@ class Overview:
     """What the run omits."""
     parts: Sequence[Part] = PARTS
     """What it is about."""
-    _groups: list[tuple[str, str, str]] = field(default_factory=list, init=False)
+    _groups: list[tuple[str, str]] = field(default_factory=list, init=False)
 
     def follow_group(self, name: str, pending: Iterable[AnyPresenter]) -> Iterator[AnyPresenter]:
-        """Yield the results of a group, and show how far it is."""
-        started = time.perf_counter()
+        """Yield the results of a group, and tell when it is complete."""
         presenters = []
-        show_position(name)
         for presenter in pending:
             presenters.append(presenter)
             yield presenter
-            show_position(f"{name}, part {len(presenters) + 1}")
         passed = count_passed(presenters)
-        spent = format_time(presenters, time.perf_counter() - started)
-        self._groups.append((name, passed, spent))
+        self._groups.append((name, passed))
         if self.tell and not is_progress_shown():
-            self.tell(f"{name}: {passed} ({spent})")
+            self.tell(f"{name}: {passed}")
 
     def diagnose(self, presenters: Sequence[AnyPresenter]) -> Diagnosis:
         """Return the failures, and the evidence for each part of the control plane."""
@@ -133,12 +128,13 @@ def _describe_changed(changed: Sequence[Result], parts: Sequence[Part], *, is_al
 
 
 def _state_kept(results: Sequence[Result]) -> str:
-    """Say how many results come from the cache. If all do, the last line tells that."""
+    """Say how many results come from the cache."""
     times = [*filter(None, map(get_kept_time, results))]
-    if len(times) in (0, len(results)):
+    if not times:
         return ""
     oldest = datetime.fromisoformat(min(times))
-    return f"the cache has supplied {len(times):,} of {len(results):,} results, the oldest of {oldest:%Y-%m-%d %H:%M} UTC"
+    reused = f"{len(times):,} of {len(results):,} checks were reused, since no edit has reached them"
+    return f"{reused}; the oldest ran at {oldest:%Y-%m-%d %H:%M} UTC"
 
 
 def _state_check(presenter: AnyPresenter) -> str:

@@ -6,7 +6,7 @@ it. It is deleted when the command finishes, so this is no cache: the next run c
 """
 
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, cached_property
@@ -109,10 +109,6 @@ class UnfinishedResults:
     def _is_outdated(self) -> bool:
         """This looks at every file of kubeproof, so it waits until there is a result to keep."""
         return has_program_changed()
-
-    def list_remaining(self, names: Iterable[str]) -> list[str]:
-        """Return the names that have no result yet."""
-        return [name for name in names if self._kept.get(name) is None]
 
     def recall_or_check(self, name: str, judge: Callable[[], Result]) -> Result:
         """Return the result of an interrupted run, or a new one. `name` must identify all that it depends on besides the

@@ -58,11 +58,12 @@ def child(name: str, **options: bool) -> Child:
 @pytest.mark.long
 def test_what_is_not_built_is_named_and_not_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    assert verify.describe_skipped() == (
+    plan = verify.make_plan()
+    assert plan.skipped == [
         "skipped, and not counted: hashicorp-raft-restart, tikv-raft-restart "
         "(`kubeproof adapters hashicorp-raft tikv-raft` builds the nodes)"
-    )
-    assert "nodes of other libraries" not in [name for name, _ in verify.run_groups(Limits)]
+    ]
+    assert "nodes of other libraries" not in [name for name, _ in verify.run_groups(plan, Limits)]
     assert "`kubeproof adapters tikv-raft`" in str(track_record.find_skip_reason(track_record.load_bugs()[PRIORITIES]))
     with pytest.raises(InvalidInput, match="tikv-raft is not built"):
         track_record.check_bug(PRIORITIES, Limits())

@@ -12,12 +12,11 @@ from kubeproof.conformance.commands.verify.changes import is_only_changed
 from kubeproof.conformance.commands.verify.claims import RAFT_SEEDS, Row, assess_properties
 from kubeproof.conformance.commands.verify.cli import print_groups
 from kubeproof.conformance.commands.verify.parts import select_parts
-from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
-from kubeproof.conformance.workers.processes import make_local_executor
+from tests.conformance.scenarios.shipped_checks import run_selected
 
 SCRIPT = "scripted-unready-ordinals"
 
@@ -90,13 +89,13 @@ def test_an_expected_violation_must_still_be_found():
 def test_a_changed_seed_hides_no_violation_of_a_later_one(tmp_path, monkeypatch):
     (tmp_path / "seeds.json").write_text("{}")
     monkeypatch.setattr(simulations, "DIGESTS", tmp_path / "seeds.json")
-    groups = Groups(Limits, make_local_executor(1), frozenset({"simulate/raft/1", "simulate/raft/2", "simulate/raft/41"}))
-    [changed] = groups.simulate()
+    seeds = "simulate/raft/1", "simulate/raft/2", "simulate/raft/41"
+    [changed] = run_selected(*seeds)
     assert (is_only_changed(changed), changed.subject, changed.details.seeds) == (True, RAFT_SEEDS, 3)
     assert [changed.details.run] == [str(path) for path in tmp_path.glob("*/*")]
     violated = Result("raft", "simulation", Verdict.VIOLATED, "election_safety")
     monkeypatch.setattr(checks, "simulate_varied", lambda *_: violated)
-    assert [result.property for result in groups.simulate()] == ["election_safety"]
+    assert [result.property for result in run_selected(*seeds)] == ["election_safety"]
 
 
 def test_the_advice_names_the_parts_that_pin_the_checks():

@@ -1,11 +1,9 @@
-"""`kubeproof verify --shipped --quick`: what it selects, what its table counts, and what it keeps."""
+"""`kubeproof verify --shipped --quick`: what it selects, and what its table counts. test_reused_checks.py has its cache."""
 
 import json
 import re
-import shutil
 from collections import defaultdict
 from dataclasses import replace
-from math import inf
 
 import pytest
 from msgspec import structs
@@ -23,9 +21,10 @@ from kubeproof.conformance.commands.verify.guards import read_sought_guards
 from kubeproof.conformance.commands.verify.membership import find_parts_of_scenario
 from kubeproof.conformance.commands.verify.parts import PARTS, find_part_of_recording, select_parts
 from kubeproof.conformance.commands.verify.selection import list_full_checks, read_selection
-from kubeproof.conformance.commands.verify.shipped import Groups, describe_skipped, recall_or_run, run_groups
+from kubeproof.conformance.commands.verify.shipped import Plan, make_plan, run_groups
 from kubeproof.conformance.commands.verify.simulations import FAILOVERS, SIMULATED, check_pinned, list_pinned_seeds
 from kubeproof.conformance.commands.verify.totals import Totals
+from kubeproof.conformance.explore.compiled.compiling import is_large
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.whole import WholeExploration
 from kubeproof.conformance.proofs.chain import list_hypotheses, name_hypothesis
@@ -33,7 +32,7 @@ from kubeproof.conformance.proofs.prove import select_targets
 from kubeproof.conformance.proofs.work import ProofOptions
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.report.together import format_plain_text
-from kubeproof.conformance.run.disk import kept, unfinished
+from kubeproof.conformance.run.disk import unfinished
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
@@ -43,7 +42,6 @@ from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.scenario import GROUPS, list_shipped, load, load_in_default_release
-from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES
 from kubeproof.models.catalogue import load as load_specification
@@ -53,6 +51,7 @@ from kubeproof.models.logic.specification import Property
 from kubeproof.models.typed_store.outline import Outline
 from tests import commands
 from tests.blocks import ROOT
+from tests.conformance.scenarios.shipped_checks import run_checks, run_selected
 from tests.internal_errors import PLANTED
 from tests.sampling import sample
 
@@ -85,7 +84,13 @@ def test_a_script_without_its_faults_is_not_counted_as_a_whole_check_or_as_anoth
     assert not read_selection() & {name.replace(checks.FAULTLESS, "explore/scripted") for name in faultless}
     whole = [name for name in checks.list_all() if not name.startswith(checks.FAULTLESS)]
     omitted = len({*whole} - read_selection())
-    assert describe_skipped(is_quick=True).startswith(f"not run: {omitted} of the full job's {len(whole)} checks ")
+    assert make_plan(is_quick=True).skipped[0].startswith(f"not run: {omitted} of the full job's {len(whole)} checks ")
+
+
+def test_each_check_is_in_one_batch_and_the_first_compiles_the_search():
+    first, *_ = batches = make_plan(is_quick=True).batches
+    assert sorted(name for batch in batches for name in batch) == sorted(read_selection())
+    assert all(is_large(checks.load_smallest(get_subject(name)).get_pinned_count()) for name in first)
 
 
 def test_the_parts_together_are_the_main_job():
@@ -139,7 +144,7 @@ def test_the_full_job_of_a_part_has_its_quick_one(part):
 @pytest.mark.slow
 def test_a_part_proves_and_checks_only_its_own_properties():
     [part] = select_parts("cloud")
-    results = [result for _, group in run_groups(Limits, jobs=1, is_quick=True, parts=[part]) for result in group]
+    results = [result for _, group in run_groups(make_plan([part], is_quick=True), Limits, jobs=1) for result in group]
     assert all(results)
     assert {result.details.spec for result in results if result.kind == "proof"} & {*NAMES} == {*part.specifications}
     assert results[-1].subject == SUBJECT
@@ -164,7 +169,7 @@ def test_a_group_is_several_parts_with_one_row(group, row, ids):
     assert [part.id for part in parts] == ids.split()
     assert all(read_selection(parts=[part]) != read_selection(parts=parts) for part in parts)
     assert [cells[0] for cells in Totals([], parts, ROWS).tabulate().rows[1:]] == [row]
-    *named, _ = describe_skipped(is_quick=True, parts=[first]).splitlines()
+    *named, _ = make_plan([first], is_quick=True).skipped
     assert ", ".join(part.id for part in others) in " ".join(named)
     assert max(map(len, named)) <= 92
 
@@ -178,7 +183,7 @@ def test_missing_recordings_are_not_dropped(monkeypatch):
 
 @pytest.mark.parametrize(("part", "first"), [("raft", "traces of Raft"), ("cloud", "proofs")])
 def test_the_traces_of_raft_are_in_the_full_job_of_its_part(part, first):
-    assert next(run_groups(Limits, jobs=1, parts=select_parts(part)))[0] == first
+    assert next(run_groups(make_plan(select_parts(part)), Limits, jobs=1))[0] == first
 
 
 def test_the_properties_of_an_omitted_part_are_unchecked_even_if_their_checks_have_run():
@@ -195,7 +200,7 @@ def test_the_result_of_the_properties_is_a_cached_one_only_if_all_its_checks_are
 
 def test_a_part_says_what_it_has_not_run(capsys):
     parts = select_parts("scheduler")
-    skipped = describe_skipped(is_quick=True, parts=parts).splitlines()
+    skipped = make_plan(parts, is_quick=True).skipped
     print_groups([("proofs", [prove("filters")])], Report(as_json=False), skipped=skipped, parts=parts)
     text = capsys.readouterr().out
     assert "not run: the parts raft, elections, apiserver, workloads, controllers, cloud, nodes" in text
@@ -233,11 +238,12 @@ def test_a_part_must_be_one_of_what_ships(tmp_path, options, problem):
 
 @pytest.mark.essential
 @pytest.mark.parametrize("is_quick", [True, False])
-def test_the_job_proves_each_promise_of_the_catalogue(tmp_path, monkeypatch, is_quick):
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))  # The job would resume a run that the user has interrupted.
+def test_the_job_proves_each_promise_of_the_catalogue(monkeypatch, is_quick):
     assert proofs.NAMES == NAMES
     monkeypatch.setattr(proofs, "NAMES", ["backup"])  # The others take minutes, and `make verify-full` proves them in CI.
-    results = [*dict(run_groups(Limits, jobs=1, is_quick=is_quick))["proofs"]]
+    plan = Plan(select_parts("raft"), is_quick, [], [])
+    monkeypatch.setattr("kubeproof.conformance.commands.verify.groups.check_recorded_runs", lambda *_: RESULTS)
+    results = next([*group] for title, group in run_groups(plan, Limits, jobs=1) if title == "proofs")
     spec = load_specification("backup")
     promised = {f"backup {name}" for name, claim in (spec.properties | spec.theorems).items() if claim.source}
     proven = {result.subject for result in results}
@@ -445,9 +451,14 @@ def test_verbose_output_counts_the_guards_of_passed_refinements_and_lists_the_ot
 def test_the_screen_says_when_results_were_kept(capsys):
     results = [prove("raft", kept="2026-02-03T04:05:06Z"), prove("raft", kept="2026-01-02T03:04:05Z")]
     print_groups([("proofs", results)], Report(as_json=False))
-    assert "passed (2 checks, cached result of 2026-01-02 03:04 UTC)" in capsys.readouterr().out
+    text = capsys.readouterr().out
+    assert "passed (2 checks, cached result of 2026-01-02 03:04 UTC)" in text
+    assert "2 of 2 checks were reused" in text
     print_groups([("proofs", [*results, prove("mvcc")])], Report(as_json=False))
-    assert "the cache has supplied 2 of 3 results, the oldest of 2026-01-02 03:04 UTC" in capsys.readouterr().out
+    assert (
+        "2 of 3 checks were reused, since no edit has reached them; the oldest ran at 2026-01-02 03:04 UTC"
+        in capsys.readouterr().out
+    )
 
 
 def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeypatch):
@@ -455,7 +466,7 @@ def test_a_pass_fits_a_screen_and_names_the_unchecked_properties(capsys, monkeyp
     results = [*filter(None, RESULTS)]
     print_groups([("all", results)], Report(as_json=False, verbose=True))
     assert "kubelets.safe: no code: it is about a container runtime" in capsys.readouterr().out
-    print_groups([("all", results)], Report(as_json=False), skipped=[describe_skipped(is_quick=True)])
+    print_groups([("all", results)], Report(as_json=False), skipped=make_plan(is_quick=True).skipped)
     text = capsys.readouterr().out
     assert text.startswith("HOLDS  Z3 has proven 6 properties ")
     for fact in ("for 2 properties: mvcc.safe, job.safe", "could break 1 safety property", "of 1 proof", "extent: ", "not run: "):
@@ -502,8 +513,6 @@ def test_the_readme_has_the_numbers_of_a_job_that_passes(capsys):
 
 # ---- failures
 
-SERIAL = Groups(Limits, make_local_executor(1))
-
 
 def print_failure(capsys, results, code=1):
     assert print_groups([("group", results)], Report(as_json=False)) == code
@@ -514,7 +523,7 @@ def test_an_unexpected_violation_has_its_property_and_its_commands(capsys):
     condition = Mutation.of("impl/scheduler/cache.py", "if self._places.get(pod.key, pod.node_name) !=", "")
     replaced = apply(Mutation.of(condition.path, "self._remove(pod.key)", "return", condition.line))
     try:
-        text = print_failure(capsys, SERIAL.run("exploration", checks.list_explorations(["scripted-rival-bindings"])))
+        text = print_failure(capsys, run_checks("exploration", checks.list_explorations(["scripted-rival-bindings"])))
     finally:
         for function, code in replaced:
             function.__code__ = code
@@ -525,7 +534,7 @@ def test_an_unexpected_violation_has_its_property_and_its_commands(capsys):
 
 def test_a_missing_violation_is_named(capsys, monkeypatch):
     monkeypatch.setattr(checks, "load_in_default_release", lambda name: structs.replace(load(name), expected=Verdict.VIOLATED))
-    assert "found none" in print_failure(capsys, SERIAL.run("exploration", checks.list_explorations(["register"])))
+    assert "found none" in print_failure(capsys, run_checks("exploration", checks.list_explorations(["register"])))
 
 
 def test_the_command_of_a_failure_repeats_its_search():
@@ -538,8 +547,7 @@ def test_the_command_of_a_failure_repeats_its_search():
 
 def test_a_shipped_recording_is_not_blamed(capsys, monkeypatch):
     monkeypatch.setattr(transactions, "_holds", lambda *_: True)
-    groups = replace(SERIAL, selection=frozenset({"check/etcd/a04-txn.ndjson.gz"}))
-    text = print_failure(capsys, groups.replay(checks.list_replays()))
+    text = print_failure(capsys, run_selected("check/etcd/a04-txn.ndjson.gz"))
     assert FIND_MISTAKE in text
     assert "its makers" not in text
 
@@ -549,68 +557,11 @@ def test_an_exception_names_its_check_and_hides_no_other(capsys):
         raise KeyError(PLANTED)
 
     group = {"explore/broken": crash, "explore/right": lambda _: explore("right", 1)}
-    text = print_failure(capsys, SERIAL.run("exploration", group), INTERNAL_ERROR)
+    text = print_failure(capsys, run_checks("exploration", group), INTERNAL_ERROR)
     assert text.startswith("UNKNOWN  ")
     assert "explore/broken" in text
     assert "KeyError" in text
     assert "1 of 2 checks passed" in text
-
-
-# ---- the cache
-
-OLD = explore("old", 1)
-NEW = explore("new", 2)
-
-
-@pytest.fixture
-def package(tmp_path, monkeypatch):
-    """Turn on an empty cache, whose keys are made from the files of this folder."""
-    monkeypatch.delenv(kept.SWITCH)
-    monkeypatch.setattr("kubeproof.IMPORTED_AT", inf)
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    monkeypatch.setattr(unfinished, "PACKAGE", tmp_path)
-    unfinished.hash_program.cache_clear()
-    yield tmp_path
-    unfinished.hash_program.cache_clear()
-
-
-@pytest.mark.usefixtures("package")
-def test_a_kept_result_of_each_kind_differs_only_in_its_times():
-    names = {min(checks.list_interactions()), min(checks.list_replays()), "explore/register/register", "simulate/raft/1"}
-    groups = Groups(Limits, make_local_executor(1), frozenset(names))
-    fresh = [
-        *groups.run("interaction", checks.list_interactions()),
-        *groups.replay(checks.list_replays()),
-        *groups.run("exploration", checks.list_explorations()),
-        next(groups.simulate()),
-    ]
-    assert [*recall_or_run("group", fresh)] == fresh
-    for first, again in zip(fresh, recall_or_run("group", []), strict=True):
-        assert dict(again.details) == dict(first.details) | {"kept": again.details.kept}
-        assert replace(again, seconds=first.seconds, details=first.details) == first
-    assert [*recall_or_run("another group", [NEW])] == [NEW]
-
-
-@pytest.mark.parametrize("folder", ["models", "impl", "conformance", "traces"])
-def test_a_group_runs_again_after_an_edit(package, folder):
-    (package / folder).mkdir()
-    assert [*recall_or_run("group", [OLD])] == [OLD]
-    shutil.copy(__file__, package / folder)
-    unfinished.hash_program.cache_clear()
-    assert [*recall_or_run("group", [NEW])] == [NEW]
-
-
-@pytest.mark.usefixtures("package")
-@pytest.mark.parametrize("verdict", [Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.INVALID])
-def test_a_group_that_fails_is_not_kept(verdict):
-    assert len([*recall_or_run("group", [OLD, explore("fails", 1, verdict)])]) == 2
-    assert [*recall_or_run("group", [NEW])] == [NEW]
-
-
-@pytest.mark.usefixtures("package")
-def test_an_interrupted_group_is_not_kept():
-    next(recall_or_run("group", [OLD, OLD]))
-    assert [*recall_or_run("group", [NEW])] == [NEW]
 
 
 def test_a_check_saves_no_run_of_a_hazard(monkeypatch, tmp_path):

@@ -6,20 +6,22 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.commands.verify import checks
 from kubeproof.conformance.commands.verify.checks import REAL, list_replays
-from kubeproof.conformance.commands.verify.shipped import Groups
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.actions import check_action_coverage
-from kubeproof.conformance.workers.processes import make_local_executor
 from kubeproof.impl.raft.log import RaftLog
 from kubeproof.impl.store import transactions
 from kubeproof.models.catalogue import NAMES, load
+from tests.conformance.scenarios.shipped_checks import run_selected
 
 
 def replay(folder: Path) -> list[Result]:
-    return [*Groups(Limits, make_local_executor(1)).replay(list_replays(folder))]
+    replays = list_replays(folder)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(checks, "list_replays", lambda: replays)
+        return run_selected(*replays)
 
 
 def verdicts(folder: Path) -> list[tuple[str, Verdict]]:

@@ -15,7 +15,6 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.commands.job import Job
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.commands.verify.cli import print_groups
-from kubeproof.conformance.commands.verify.shipped import Groups
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.together import format_plain_text
 from kubeproof.conformance.run.limits import Limits
@@ -34,6 +33,7 @@ from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.control_plane.messages import Call
 from tests import commands
+from tests.conformance.scenarios.shipped_checks import run_selected
 from tests.sampling import sample_first
 
 HAZARD = "former_leader_writes"
@@ -309,8 +309,7 @@ def test_the_main_job_counts_the_branches_and_keeps_no_story(keep_faults, tmp_pa
         return [crashes[0], *select_server_of_scheduler(cluster, pauses)]
 
     keep_faults(choose)
-    groups = Groups(Limits, Processes(2), frozenset({"explore/sweep/sweep-binding"}))
-    [result] = groups.explore_selected()
+    [result] = run_selected("explore/sweep/sweep-binding", jobs=2)
     assert any(outcome.hazards for outcome in result.details.sweep.outcomes)
     assert not any(tmp_path.glob("*/*.ndjson"))
     assert print_groups([("explorations", [result])], Report(as_json=False)) == 0

@@ -171,7 +171,8 @@ def test_nothing_is_kept_or_resumed_after_an_edit_during_the_run(tmp_path, monke
     Entry("search", int).keep(1)
     assert bool(Entry("search", int).recall()) == is_kept
     unfinished.UnfinishedResults("verify").recall_or_check("a", lambda: Result("a", "check", Verdict.HOLDS))
-    assert unfinished.UnfinishedResults("verify").list_remaining(["a"]) == ([] if is_kept else ["a"])
+    again = unfinished.UnfinishedResults("verify").recall_or_check("a", lambda: Result("a", "check", Verdict.UNKNOWN))
+    assert bool(again) == is_kept
 
 
 def test_another_version_of_a_dependency_is_a_miss(tmp_path, monkeypatch):

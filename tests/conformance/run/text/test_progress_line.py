@@ -1,6 +1,7 @@
 """The progress line appears by itself, and never mixes with other output."""
 
 import sys
+import threading
 from queue import SimpleQueue
 
 import pytest
@@ -27,6 +28,17 @@ def test_work_that_counts_nothing_is_shown_and_the_line_is_cleared(drawn):
     with progress.open_progress("proving properties", drawn.put):
         assert drawn.get(timeout=TIMEOUT_S).startswith("proving properties (")
     assert drain(drawn)[-1] == ""
+
+
+def test_a_log_gets_the_text_now_and_then_unless_the_line_is_open(drawn, monkeypatch):
+    monkeypatch.setattr(progress, "LOG_PERIOD_S", 0.001)
+    with progress.open_progress("running checks", lambda _: None), progress.log_progress("hidden", drawn.put):
+        assert sum(thread.name == "progress" for thread in threading.enumerate()) == 1
+    with progress.log_progress("running checks", drawn.put):
+        progress.show_position("5 of 9 are done")
+        while not drawn.get(timeout=TIMEOUT_S).startswith("running checks: 5 of 9 are done ("):
+            pass
+    assert "" not in drain(drawn)
 
 
 def test_the_line_gives_way_until_a_row_is_complete(drawn):
