@@ -11,7 +11,7 @@ RUN := .venv/bin/python -m
 # Tests start many programs, which would compile the same modules again and again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed test-record test-long test-slow test-wheel test-fast test-newest test-ray test-electors test-site screens check docs site benchmark mutants corpus plan-choice lock clean
+.PHONY: ci help setup verify verify-full adapters test-adapters explore-full test test-changed tiers test-long test-slow test-wheel test-fast test-newest test-ray test-electors test-site screens check docs site benchmark mutants corpus plan-choice lock clean
 
 help:  ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -84,14 +84,14 @@ compiled: setup
 
 PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
-test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
-	$(PYTEST) -n auto $(TESTS)
+test: compiled  ## run the quick tests, of every command and engine (tests/README.md)
+	$(PYTEST) -n auto --seconds=build/seconds/test.tsv $(TESTS)
 
-test-changed: setup  ## run those of CI's tests that your changes can reach, the cheapest first (TESTS=-x stops at a failure)
+test-changed: setup  ## run those of CI's tests that your changes can reach (TESTS=-x stops at a failure)
 	$(RUN) tools.selection $(TESTS)
 
-test-record: compiled test-adapters  ## run all of CI's tests, and record what each depends on, for test-changed
-	$(RUN) tools.selection --all -n $(LONG_WORKERS) $(TESTS)
+tiers: setup  ## update tests/long.tsv from the seconds that `make ci`, `make test` and `make test-long` have measured
+	$(RUN) tools.tiers
 
 # These need none of the programs of .ci/install, so .ci/run makes them meanwhile.
 .PHONY: prepared
@@ -110,14 +110,21 @@ test-long: compiled test-adapters  ## run the other tests, with all checks, the 
 
 .PHONY: pytest-long
 pytest-long: compiled test-adapters
-	$(PYTEST) -n $(LONG_WORKERS) -m 'long and not slow'
+	$(PYTEST) -n $(LONG_WORKERS) -m 'long and not slow' --seconds=build/seconds/long.tsv
 
 # A test that hangs would otherwise take the results of all others with it. This way it fails, with the stacks of its threads.
 NO_HANG := -o faulthandler_timeout=900 -o faulthandler_exit_on_timeout=true
 
 # Both tiers run in one pytest, so each worker collects once, and the tests of a file share their searches and servers.
+.PHONY: pytest-ci
+pytest-ci: compiled test-adapters
+	$(PYTEST) -n $(LONG_WORKERS) -m 'not slow and not verified' $(NO_HANG) --seconds=build/seconds/ci.tsv
+
 ci: prepared  ## run all that continuous integration does
-	@$(MAKE) $(SIDE_BY_SIDE) test TESTS="-n $(LONG_WORKERS) -m 'not slow and not verified' $(NO_HANG)" $(AVAILABLE_TARGETS)
+	@$(MAKE) $(SIDE_BY_SIDE) $(addprefix timed-,pytest-ci $(AVAILABLE_TARGETS))
+
+timed-%:
+	@.ci/timed $* $(MAKE) --no-print-directory --assume-old=compiled --assume-old=test-adapters $*
 
 SHARD = 1/1
 

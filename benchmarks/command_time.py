@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Callable
 
 from benchmarks.provenance import print_provenance
-from tools.selection.processor_time import read_processor_seconds
+from tools.processor_time import read_processor_seconds
 
 PR_SET_CHILD_SUBREAPER = 36
 """With this option of prctl(2), orphans among the descendants of a process become its children."""

@@ -5,7 +5,6 @@ import gc
 import os
 import signal
 import warnings
-from collections import defaultdict
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -15,19 +14,11 @@ from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
 from tests import internal_errors, only_slow
 from tests.sampling import parse_shard
-from tools.selection.record import name_function
-from tools.tiers import read_table
 
 GROWTH_MB = 400
 COLLECTED_AT_MB = pytest.StashKey[float]()
-LONG_SECONDS = read_table()
-USUAL_CASE_S = 0.03
-USUAL_LONG_CASE_S = 1.0
 
-pytest_plugins = ["tests.screens"]
-
-# `make verify-full` runs the same checks. `make test-changed` names its files, so it does collect these.
-collect_ignore = ["shipped"]
+pytest_plugins = ["tests.screens", "tools.tiers.plugin"]
 
 # The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -59,39 +50,10 @@ def pytest_configure(config: pytest.Config) -> None:
         config.addinivalue_line("filterwarnings", "ignore:.*is multi-threaded, use of fork:DeprecationWarning")
 
 
-def pytest_itemcollected(item: pytest.Item) -> None:
-    """Mark a costly test. Send the tests of a file to one worker, since they share fixtures and cached searches."""
-    if name_function(item.nodeid) in LONG_SECONDS and not item.get_closest_marker("essential"):
-        item.add_marker(pytest.mark.long)
-    if item.get_closest_marker("xdist_group") is None:
-        item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
-
-
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep one shard of the tests that the markers have selected. Workers start with the groups that take longest."""
+    """Keep one shard of the tests that the markers have selected."""
     items[:] = items[parse_shard(config.getoption("shard"))]
-    if hasattr(config, "workerinput"):
-        seconds = estimate_groups(items)
-        # Real servers mostly wait, so their group takes far longer than its processor time.
-        items.sort(key=lambda item: (get_group(item) != "processes", -seconds[get_group(item)], get_group(item)))
-
-
-def estimate_groups(items: list[pytest.Item]) -> dict[str, float]:
-    """Return the processor seconds of each group."""
-    functions = defaultdict(list)
-    for item in items:
-        functions[name_function(item.nodeid)].append(item)
-    seconds = defaultdict(float)
-    for function, cases in functions.items():
-        usual = sum(USUAL_LONG_CASE_S if case.get_closest_marker("long") else USUAL_CASE_S for case in cases)
-        seconds[get_group(cases[0])] += LONG_SECONDS.get(function) or usual
-    return seconds
-
-
-def get_group(item: pytest.Item) -> str:
-    """Return the name of the tests that run in one worker with this one."""
-    return next(item.iter_markers("xdist_group")).args[0]
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:

@@ -1,11 +1,9 @@
 """What commands.py has imported before it runs commands."""
 
 import gc
-import pkgutil
 from functools import cache
-from importlib import import_module
 
-from kubeproof import conformance, impl, models
+import tests.loaded_modules  # noqa: F401
 from kubeproof.conformance.explore.compiled.compiling import interpreter
 from kubeproof.conformance.run.disk.kept import SEARCHING_PARTS
 from kubeproof.conformance.run.disk.unfinished import hash_program
@@ -14,10 +12,6 @@ from kubeproof.conformance.run.process.collector import throttle_collector
 from kubeproof.conformance.scenarios.explore import explore
 
 with throttle_collector():
-    for package in (models, impl, conformance):
-        for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-            if not module.name.endswith(".__main__"):  # these are programs: some install a release
-                import_module(module.name)
     interpreter.patience = 0  # The commands share the machine code that is loaded here.
     for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
         explore(scenario, (), Limits())

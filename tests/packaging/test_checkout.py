@@ -10,7 +10,7 @@ import pytest
 
 from tests.blocks import ROOT
 from tests.packaging.dependencies import PROJECT, list_applicable, list_needed
-from tools.selection.running import format_start_line
+from tools.selection.children import format_start_line
 
 
 def read_pins(file):

@@ -15,7 +15,7 @@ from tests.blocks import ROOT, read_block
 from tests.packaging.dependencies import PROJECT
 from tests.sampling import sample
 from tests.test_documentation import Example, check_output, commands_in, read_sessions
-from tools.selection.recording.recorder import MARKS, TABLE_VARIABLE
+from tools.selection.watcher import ROOT_VARIABLE
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("installations")]
 
@@ -80,8 +80,8 @@ def test_it_runs_as_a_module(installed, tmp_path):
 
 def test_the_copy_records_only_in_a_recorded_run(installed, tmp_path):
     """Otherwise `make test-changed` would miss these tests, or CI would not install what users get."""
-    program = f'import builtins, kubeproof; print(hasattr(builtins, "{MARKS}"))'
-    assert installed.run(f"{installed.environment}/bin/python -c '{program}'", tmp_path) == f"{TABLE_VARIABLE in os.environ}\n"
+    program = 'import sys, kubeproof; print(sys.monitoring.get_tool(3) == "kubeproof")'
+    assert installed.run(f"{installed.environment}/bin/python -c '{program}'", tmp_path) == f"{ROOT_VARIABLE in os.environ}\n"
 
 
 def test_the_examples_of_the_readme_work_in_an_empty_folder(installed, tmp_path):

@@ -21,7 +21,10 @@ def read_variable(name):
 
 
 def test_each_target_of_the_script_is_a_job():
-    assert re.findall(r"^make (?:--\S+ )*(\w+)", (ROOT / ".ci/run").read_text(), re.MULTILINE) == ["prepared", "ci"]
+    assert re.findall(r"^(?:.ci/timed \w+ )?make (?:--\S+ )*(\w+)", (ROOT / ".ci/run").read_text(), re.MULTILINE) == [
+        "prepared",
+        "ci",
+    ]
     targets = {"test", "pytest-long", *read_variable("SIDE_TARGETS")}
     assert set(WORKFLOWS["ci"]["jobs"]["make"]["strategy"]["matrix"]["target"]) == targets
 

@@ -9,8 +9,8 @@ import shutil
 from collections.abc import Iterable
 from pathlib import Path
 
-from tools.selection.recording.recorder import TABLE_VARIABLE
-from tools.selection.running import format_start_line
+from tools.selection.children import format_start_line
+from tools.selection.watcher import ROOT_VARIABLE
 
 FIRST_STATEMENT = "from __future__ import annotations\n"
 
@@ -19,7 +19,7 @@ def copy_into_package(paths: Iterable[Path], package: Path) -> None:
     """Copy files and folders of the checkout into a package that already has its `__init__.py`.
 
     The test depends only on what a program executes, opens and lists of them after it has imported this package. That is because
-    recording/files.py exempts this function by its name. Only a recorded run changes `__init__.py`, so CI installs what users
+    watcher.py exempts this function by its name. Only a recorded run changes `__init__.py`, so CI installs what users
     get.
     """
     for path in paths:
@@ -27,7 +27,7 @@ def copy_into_package(paths: Iterable[Path], package: Path) -> None:
             shutil.copytree(path, package / path.name, ignore=shutil.ignore_patterns("__pycache__"))
         else:
             shutil.copy(path, package)
-    if TABLE_VARIABLE in os.environ:
+    if ROOT_VARIABLE in os.environ:
         start = package / "__init__.py"
         docstring, rest = start.read_text().split(FIRST_STATEMENT)
         start.write_text(docstring + FIRST_STATEMENT + format_start_line() + rest)

@@ -10,8 +10,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cached_property
 
-from tools.selection.recording.imports import name_module, shorten_name
-from tools.selection.recording.instrumenting import Function
+Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 PACKAGES = frozenset({"models", "impl", "conformance", "tests", "tools", "benchmarks"})
 ANYTHING = "*"
@@ -28,9 +27,7 @@ class Kind(Enum):
     DECLARATION = auto()
     """The head of a function, a class without its methods, or a constant, if no code of the project runs for it."""
     COMPUTATION = auto()
-    """Any other statement. Its value may depend on all that the module's import has executed and opened."""
-    TABLE = auto()
-    """A dictionary that starts empty. It may be a memo that is written by hand."""
+    """Any other statement. Their order matters."""
 
 
 @dataclass(frozen=True)
@@ -44,13 +41,16 @@ class Part:
     uses: frozenset[str] = field(compare=False)
     function: str = field(default="", compare=False)
     """The qualified name of the function, for a body."""
-    is_eager: bool = False
-    """Whether an import stands directly at the top of its module, and not in a function or under a condition."""
 
 
 def join(*names: str) -> str:
     """Return a dotted name. The package kubeproof itself has the empty name."""
     return ".".join(filter(None, names))
+
+
+def name_module(path: str) -> str:
+    """Return the dotted name of a module in the checkout."""
+    return f"/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")[1:]
 
 
 def outline(path: str, source: bytes) -> list[Part]:
@@ -64,10 +64,9 @@ class _Module:
     tree: ast.Module
 
     def list_parts(self) -> Iterator[Part]:
-        eager = _list_imports(self.tree.body)
         for alias, targets in self._imports.items():
             code = " ".join(sorted(targets))
-            yield Part(Kind.IMPORT, self._qualify(alias), code, frozenset(targets), is_eager=alias in eager)
+            yield Part(Kind.IMPORT, self._qualify(alias), code, frozenset(targets))
         for statement in self.tree.body:
             if isinstance(statement, Function):
                 yield from self._divide_function(statement, statement.name)
@@ -112,11 +111,7 @@ class _Module:
 
     def _describe_statement(self, statement: ast.stmt) -> Part:
         defines = self._qualify(*_list_bound_names(statement)) | self._find_changed_objects(statement)
-        match statement:
-            case ast.Assign(value=ast.Dict(keys=[])) | ast.AnnAssign(value=ast.Dict(keys=[])):
-                kind = Kind.TABLE
-            case _:
-                kind = Kind.COMPUTATION if self._runs_project([statement]) else Kind.DECLARATION
+        kind = Kind.COMPUTATION if self._runs_project([statement]) else Kind.DECLARATION
         return Part(kind, defines, ast.dump(statement), self._list_uses([statement]))
 
     def _find_changed_objects(self, statement: ast.stmt) -> frozenset[str]:
@@ -149,7 +144,7 @@ class _Module:
                 case ast.arg(arg=argument):
                     uses.update(self._resolve(argument))
                 case ast.Constant(value=str(text)) if text.startswith("kubeproof."):  # as for monkeypatch.setattr
-                    uses.add(shorten_name(text))
+                    uses.add(_shorten_name(text))
                 case _:
                     waiting += ast.iter_child_nodes(node)
         return frozenset(uses)
@@ -177,12 +172,16 @@ def _list_imports(nodes: Iterable[ast.AST]) -> dict[str, set[str]]:
     for node in nodes:
         if isinstance(node, ast.ImportFrom):
             for alias in node.names:
-                imports.setdefault(alias.asname or alias.name, set()).add(shorten_name(f"{node.module}.{alias.name}"))
+                imports.setdefault(alias.asname or alias.name, set()).add(_shorten_name(f"{node.module}.{alias.name}"))
         elif isinstance(node, ast.Import):
             for alias in node.names:
                 target = alias.name if alias.asname else alias.name.partition(".")[0]
-                imports.setdefault(alias.asname or target, set()).add(shorten_name(target))
+                imports.setdefault(alias.asname or target, set()).add(_shorten_name(target))
     return imports
+
+
+def _shorten_name(dotted: str) -> str:
+    return "" if dotted == "kubeproof" else dotted.removeprefix("kubeproof.")
 
 
 def _list_bound_names(statement: ast.stmt) -> set[str]:

@@ -1,121 +1,97 @@
-"""Runs pytest on the cases that are due, and adds their results to the record. The two talk through files in a folder."""
+"""Runs pytest on each file that has cases which are due, in a fork of its own."""
 
+import gc
+import json
 import os
-import signal
-import subprocess
 import sys
-import sysconfig
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
+import time
+from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from tempfile import NamedTemporaryFile, TemporaryDirectory
 
-import msgspec
 import pytest
 
-from tools.selection.record import Case, Record
-from tools.selection.recording.imports import read_imports
-from tools.selection.recording.recorder import CACHE_VARIABLE, ROOT_VARIABLE, TABLE_VARIABLE, create_table
+from kubeproof.conformance.reuse.batches import Passes
+from kubeproof.conformance.reuse.watching import Watcher
+from kubeproof.conformance.run.limits import available_processors
+from kubeproof.conformance.workers.executor import WorkerLost
+from tools.selection.children import install_start_line, share_fork_server
+from tools.selection.order import sort_test_files
+from tools.selection.plugin import NotingPasses
+from tools.selection.reach import follow_names
+from tools.selection.watcher import LOG_VARIABLE, ROOT_VARIABLE
 
-WORKERS_FROM_S = 60
-"""Each worker takes about ten seconds to import kubeproof and to start its fork server, so a short run has none."""
-USUAL_FILE_S = 5
-"""What a file of tests is expected to cost if it has never run."""
-
-
-class Plan(msgspec.Struct):
-    """What the plugin is told."""
-
-    seconds: dict[str, float]
-    """The expected cost of each file that is due."""
-    settled: set[str]
-    """The cases to leave out."""
+INVALID_INPUT = 3
+WORKERS_MAX = 8
 
 
-class Collected(msgspec.Struct, tag=True):
-    """The cases outside `slow`, for each file that could be collected."""
-
-    cases: dict[str, list[str]]
-
-
-class Finished(msgspec.Struct, tag=True):
-    """A case has passed, or was skipped."""
-
-    case_id: str
-    case: Case
-
-
-def run_due_tests(root: Path, record: Record, paths: Sequence[str], options: Sequence[str]) -> tuple[int, Record]:
-    """Run the due cases of these files, and return pytest's exit code and the new record.
-
-    An interrupted run keeps the cases that have finished.
-    """
-    _prepare_environment()
-    is_short = sum(record.due[path] or USUAL_FILE_S for path in paths) < WORKERS_FROM_S
-    workers = [] if is_short else ["-n", "auto", "--maxprocesses=8"]
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "tools.selection.recording.plugin", "-m", "not slow", *workers]
-    with TemporaryDirectory(ignore_cleanup_errors=True) as name:
-        folder = Path(name)
-        (folder / "plan").write_bytes(msgspec.json.encode(Plan(record.due, set(record.cases))))
-        variables = os.environ | {
-            ROOT_VARIABLE: str(root),
-            TABLE_VARIABLE: str(create_table(folder / "first.table")),
-            CACHE_VARIABLE: os.environ.get("XDG_CACHE_HOME", ""),
-        }
-        handler = signal.signal(signal.SIGINT, lambda *_: None)  # The terminal sends Ctrl-C to pytest, too.
-        try:
-            code = subprocess.call([*command, *options, *paths], cwd=root, env=variables)
-        finally:
-            signal.signal(signal.SIGINT, handler)
-        updated = _add_news(record, _read_news(folder), read_imports(folder))
-    # An edit of a slow test makes its file due, although that may have nothing to run.
-    return 0 if code == pytest.ExitCode.NO_TESTS_COLLECTED else code, updated
+def run_changed_tests(watcher: Watcher, options: Sequence[str]) -> int:
+    """Run the cases outside `slow` that have not passed since an edit has last reached them. Returns an exit code."""
+    root = watcher.root
+    with watcher.pause():
+        install_start_line()
+    try:
+        passes = Passes("tests", partial(follow_names, root))
+    except SyntaxError as error:
+        print(f"{error.filename}:{error.lineno}: expected valid Python: {error.msg}", file=sys.stderr)
+        return INVALID_INPUT
+    with watcher.pause():
+        files = [str(path.relative_to(root)) for path in root.glob("tests/**/test_*.py")]
+        due = sort_test_files(root, [path for path in files if _is_due(path, passes.values)])
+    reused = sum("::" in name for name in passes.values)
+    print(f"{len(due):,} of {len(files):,} files have tests to run. No edit has reached {reused:,} cases since they passed.")
+    failed = _run_files(passes, due, root, options) if due else []
+    if failed:
+        print(f"Tests have failed in {', '.join(failed)}. The next run repeats them.")
+    return int(bool(failed))
 
 
-def read_plan(folder: Path) -> Plan:
-    """Return the plan of the run that has this folder."""
-    return msgspec.json.decode((folder / "plan").read_bytes(), type=Plan)
+def _is_due(path: str, values: Mapping[str, str]) -> bool:
+    """The value of a file is the list of its cases."""
+    return path not in values or not values.keys() >= {*json.loads(values[path])}
 
 
-def append_news(folder: Path, news: Collected | Finished) -> None:
-    """Add a line to the file of this process."""
-    with (folder / f"{os.getpid()}.news").open("ab") as file:
-        file.write(msgspec.json.encode(news) + b"\n")
+def _run_files(passes: Passes, paths: Sequence[str], root: Path, options: Sequence[str]) -> list[str]:
+    """Print a line for each file, or all that pytest has printed if it fails. Returns those that have failed."""
+    os.environ[ROOT_VARIABLE] = str(root)
+    os.environ.pop(LOG_VARIABLE, None)
+    __import__("tests.loaded_modules")
+    share_fork_server()
+    gc.freeze()  # A collection in a fork would copy all inherited memory.
+    failed = []
+    started = time.monotonic()
+    with TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        work = partial(_run_pytest, folder, passes.values, options)
+        workers = min(available_processors(), WORKERS_MAX)
+        finished = passes.run(work, paths, workers, lambda: NamedTemporaryFile(dir=folder))  # noqa: SIM115
+        for number, (path, outcome) in enumerate(finished, 1):
+            has_passed, output = (False, str(outcome)) if isinstance(outcome, WorkerLost) else outcome
+            if "-v" in options or not has_passed:
+                print(output)
+            print(
+                f"{number}/{len(paths)} after {time.monotonic() - started:.0f} s, {path}: {output.splitlines()[-1]}", flush=True
+            )
+            if not has_passed:
+                failed.append(path)
+                if "-x" in options:
+                    break
+        finished.close()
+    return failed
 
 
-def _read_news(folder: Path) -> Iterator[Collected | Finished]:
-    decoder = msgspec.json.Decoder(Collected | Finished)
-    for file in folder.glob("*.news"):
-        for line in file.read_bytes().splitlines():
-            with suppress(msgspec.DecodeError):  # The worker was killed while it wrote, so that case stays due.
-                yield decoder.decode(line)
-
-
-def _add_news(record: Record, all_news: Iterable[Collected | Finished], imports: dict[str, set[int]]) -> Record:
-    cases = dict(record.cases)
-    collected: dict[str, list[str]] = {}
-    for news in all_news:
-        if isinstance(news, Collected):
-            collected |= news.cases
-        elif "slow" not in news.case.markers:
-            cases[news.case_id] = news.case
-    complete = {path for path, wanted in collected.items() if cases.keys() >= set(wanted)}
-    due = {path: seconds for path, seconds in record.due.items() if path not in complete}
-    return msgspec.structs.replace(record, cases=cases, imports=record.imports | imports, due=due)
-
-
-def format_start_line() -> str:
-    """Return a line of Python that starts to record if its process inherits a table."""
-    checkout = ascii(str(Path(__file__).parents[2]))
-    start = f"sys.path.insert(0, {checkout}), __import__('tools.selection.recording.start'), sys.path.remove({checkout})"
-    return f"import os, sys; os.path.exists(os.environ.get({TABLE_VARIABLE!r}, '')) and ({start})\n"
-
-
-def _prepare_environment() -> None:
-    """Let each Python of this virtual environment start to record, as coverage.py does it."""
-    if sys.prefix == sys.base_prefix:
-        sys.exit("expected the Python of a virtual environment: run `make test-changed`")
-    line = format_start_line()
-    file = Path(sysconfig.get_path("purelib"), "_kubeproof_recording.pth")
-    if not file.exists() or file.read_text() != line:  # Other processes may be reading it.
-        file.write_text(line)
+def _run_pytest(folder: str, passed: Mapping[str, str], options: Sequence[str], path: str, watcher: Watcher) -> tuple[bool, str]:
+    assert watcher.log is not None
+    os.environ[LOG_VARIABLE] = watcher.log.name
+    for parent in Path(path).parents:
+        watcher.note_path(parent / "conftest.py")  # pytest only asks whether there is one.
+    with TemporaryDirectory(dir=folder, ignore_cleanup_errors=True) as own, open(Path(own, "output"), "w+") as output:
+        os.dup2(output.fileno(), 1)
+        os.dup2(output.fileno(), 2)
+        arguments = ["-q", "-m", "not slow", f"--basetemp={own}/pytest", *options, path]
+        # The plugins were imported with all other modules.
+        arguments.append("-Wignore::pytest.PytestAssertRewriteWarning")
+        code = pytest.main(arguments, [NotingPasses(watcher, path, passed.keys())])
+        sys.stdout.flush()
+        output.seek(0)
+        return code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED), output.read().strip()

@@ -1,6 +1,7 @@
 """A small project whose tests depend on its code in each of the ways that a record must see.
 
-Where work is shared, the tests come in pairs, and the second one gets the result that the first has computed.
+Where work is shared, the tests come in pairs, and the second one gets the result that the first has computed. Each other
+test gets a file of its own, since a test also depends on the earlier ones of its file.
 """
 
 import os
@@ -8,8 +9,6 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-
-from tools.selection.record import PATH_VARIABLE
 
 ROOT = Path(__file__).parents[3]
 PROJECT = r"""
@@ -19,10 +18,10 @@ __pycache__
 --- pyproject.toml
 [tool.pytest.ini_options]
 pythonpath = ["."]
-addopts = ["--import-mode=importlib", "--disable-plugin-autoload", "-p", "xdist", "--dist=loadgroup"]
+addopts = ["--import-mode=importlib", "--disable-plugin-autoload"]
 markers = ["slow"]
+--- __init__.py
 --- impl/__init__.py
---- conformance/__init__.py
 --- impl/limits.py
 from dataclasses import dataclass
 
@@ -146,8 +145,8 @@ added = more.add(triple)
 more.extend([BASE, "last"])
 --- impl/wrapped.py
 class Wrapper:
-    def __init__(self, inner):
-        self.append = inner.append
+    def __init__(self, target):
+        self.append = target.append
 
 inner = []
 wrapper = Wrapper(inner)
@@ -187,31 +186,6 @@ def never_called():
 fresh
 --- impl/plugin.py
 NAME = "plugin"
---- conformance/explore/compiled/kernel.py
-def step():
-    return 21
---- conformance/explore/known_steps.py
-from pathlib import Path
-
-def recall():
-    return int(Path("steps").read_text()) if Path("steps").exists() else 0
-
-def keep(steps):
-    Path("steps").write_text(str(steps))
---- conformance/search.py
-from conformance.explore import known_steps
-from conformance.explore.compiled.kernel import step
-
-def search():
-    return step()
-
-def compute_steps():
-    return 14
-
-def explore():
-    steps = known_steps.recall() or compute_steps()
-    known_steps.keep(steps)
-    return steps
 --- pages/page.html
 {% include "part.html" %}
 --- pages/part.html
@@ -228,6 +202,13 @@ from impl import prices
 @pytest.fixture(scope="session")
 def prepared():
     return prices.prepare()
+--- tests/loaded_modules.py
+import multiprocessing
+
+from impl import indirect_changes, more_rules, plugin, prices, wrapped
+from impl.stock import by_hand
+
+multiprocessing.set_forkserver_preload(["impl.prices"])
 --- tests/helpers.py
 import multiprocessing
 import subprocess
@@ -252,13 +233,14 @@ def fork(method, function):
 --- tests/test_code.py
 from importlib import import_module
 
-from conformance.search import explore, search
 from impl import indirect, indirect_changes, prices
 from impl.limits import Circle
 from impl.more_rules import more
 from impl.rules import rules
 from impl.wrapped import inner
 from impl.stock.by_hand import look_up
+
+counters = []
 
 def test_plain(): assert prices.plain() == 1
 def test_derived(): assert prices.derived() == 11
@@ -282,13 +264,7 @@ def test_helper(): assert indirect.by_helper == ["helper"]
 def test_pair(): assert indirect.by_pair == ["pair"]
 def test_rules(): assert rules == ["first", "second"]
 def test_plugin(): assert import_module("impl." + "plugin").NAME == "plugin"
-def test_kernel(): assert search() == 21
-def test_steps_1(): assert explore() == 14
-def test_steps_2(): assert explore() == 14
 def test_more(): assert more == ["triple", 10, "last"]
-
-counters = []
-
 def test_closure_1(): counters.append(prices.make_counter())
 def test_closure_2(): assert (counters or [prices.make_counter()])[0]() == 33
 --- tests/test_pages.py
@@ -303,11 +279,10 @@ from impl.prices import in_fork, in_server
 from tests.helpers import ask_child, fork, run_python
 
 def test_child(): assert int(run_python("print(in_child())")) == 55
-def test_light(): assert run_python("import sys; print({'colorsys', 'impl.plugin'} & {*sys.modules})") == b"set()\n"
-def test_heavy(): assert run_python("import colorsys, impl.plugin; print(1)") == b"1\n"
+def test_light(): assert run_python("import sys; print('colorsys' in sys.modules)") == b"False\n"
 def test_fork(): assert fork("fork", in_fork) == 66
-def test_server_1(): assert fork("forkserver", in_server) == 77
-def test_server_2(): assert fork("forkserver", in_server) == 77
+def test_server(): assert fork("forkserver", in_server) == 77
+def test_same_server(): assert fork("forkserver", in_server) == 77
 def test_killed(): assert int(run_python("import os; print(before_kill(), flush=True); os.kill(os.getpid(), 9)")) == 88
 def test_shared_child_1(): assert ask_child() == 99
 def test_shared_child_2(): assert ask_child() == 99
@@ -338,24 +313,35 @@ import os
 import subprocess
 from pathlib import Path
 
-import pytest
-
 def test_opened(): assert Path("traces/a.txt").read_text() == "alpha\n"
 def test_listed(): assert len(os.listdir("traces")) == 2
 def test_listed_above(): assert "traces" in os.listdir()
 def test_handed_over(): assert subprocess.check_output(["cat", "traces/b.txt"]) == b"beta\n"
+--- tests/test_marked.py
+import pytest
 
 @pytest.mark.slow
-def test_slow(): assert Path("traces/a.txt").read_text() == "alpha\n"
+def test_slow(): assert False
 """
 
 
 def write_project(folder):
     for path, text in re.findall(r"^--- (\S+)\n(.*?)(?=^--- |\Z)", PROJECT, re.MULTILINE | re.DOTALL):
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
-        (folder / path).write_text(text)
+        for name, content in divide_tests(path, text):
+            (folder / name).write_text(content)
     subprocess.run(["git", "init", "-q"], cwd=folder, check=True)
     commit(folder)
+
+
+def divide_tests(path, text):
+    """Yield a file for each test or pair of tests."""
+    if not path.startswith("tests/test_") or "mark." in text:
+        yield path, text
+        return
+    head = text[: text.index("def test_")]
+    for name in dict.fromkeys(re.findall(r"^def (test_\w+?)(?:_\d)?\(", text, re.MULTILINE)):
+        yield f"tests/{name}.py", head + "".join(re.findall(rf"^def {name}(?:_\d)?\(.*\n", text, re.MULTILINE))
 
 
 def commit(folder):
@@ -373,7 +359,13 @@ def edit(folder, path, old, new):
 
 
 def run_selection(folder, *options):
-    """Run what `make test-changed` runs, with a record beside the project."""
-    variables = os.environ | {"PYTHONPATH": str(ROOT), PATH_VARIABLE: str(folder.with_name("record"))}
+    """Run what `make test-changed` runs, with a cache beside the project."""
+    variables = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "KUBEPROOF_WATCHED_"))}
+    variables |= {"PYTHONPATH": str(ROOT), "XDG_CACHE_HOME": str(folder.with_name("cache")), "HOME": str(folder.parent)}
     command = [sys.executable, "-m", "tools.selection", *options]
     return subprocess.run(command, cwd=folder, env=variables, capture_output=True, text=True, check=False)
+
+
+def locate_record(folder):
+    [record] = folder.parent.glob("**/passes/tests/*")
+    return record

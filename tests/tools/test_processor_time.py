@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tools.selection.processor_time import read_processor_seconds
+from tools.processor_time import read_processor_seconds
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")

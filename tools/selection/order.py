@@ -1,19 +1,41 @@
-"""Chooses the tests to run first where the record cannot tell what an edit reaches."""
+"""Puts first the tests that are most likely to fail after an edit, and otherwise the cheapest."""
 
 import ast
 import os
 import subprocess
+from collections import Counter
 from collections.abc import Collection, Sequence, Set
 from pathlib import Path, PurePosixPath
 
-from tools.selection.record import Record
+from tools.selection.outline import name_module
+from tools.tiers.table import read_table
 
 COMMANDS = PurePosixPath("conformance/commands")
 FRONT_ENDS = (PurePosixPath("tests/conformance/cli"), PurePosixPath("tests/conformance/library"))
 """No folder of tests mirrors that of the commands, which are tested through the command line and the library."""
 
 
-def list_edited_files(root: Path) -> list[PurePosixPath]:
+def sort_test_files(root: Path, files: Collection[str]) -> list[str]:
+    """Return those that are named after an edited file, then those that import one, then those in its folder, then the rest."""
+    edited = _list_edited_files(root)
+    folders = {PurePosixPath(file.relative_to(root).parent) for file in root.glob("tests/**/test_*.py")}
+    nearest = {folder for path in edited for folder in _list_folders_of_tests(path, folders)}
+    modules = {name_module(str(path)) for path in edited if path.suffix == ".py"}
+    names = tuple(f"test_{path.stem.removeprefix('test_')}" for path in edited)
+    seconds = Counter[str]()
+    for function, row in read_table().items():
+        seconds[function.partition("::")[0]] += round(row.seconds)
+
+    def rank(file: str) -> tuple[bool, bool, bool, int, str]:
+        path = PurePosixPath(file)
+        is_importer = _imports_any((root / file).read_bytes(), modules)
+        is_near = is_importer or path.parent in nearest
+        return not is_near, not (is_near and path.name.startswith(names)), not is_importer, seconds[file], file
+
+    return sorted(files, key=rank)
+
+
+def _list_edited_files(root: Path) -> list[PurePosixPath]:
     """Return the files with uncommitted changes. If there are none, return those that the last commit has changed."""
     status = _run_git(root, "status", "-z", "--no-renames", "--untracked-files=all")
     paths = [entry[len("XY ") :] for entry in status] or _run_git(
@@ -22,34 +44,12 @@ def list_edited_files(root: Path) -> list[PurePosixPath]:
     return [PurePosixPath(path) for path in paths]
 
 
-def find_nearby_tests(edited: Collection[PurePosixPath], record: Record) -> list[str]:
-    """Return the files of tests that import an edited module or are in its folders, as long as most files have never run.
-
-    Those that are named after an edited file come first, and then those that import one.
-    """
-    known = {case_id.partition("::")[0] for case_id in record.cases}
-    never_run = sorted(PurePosixPath(path) for path, seconds in record.due.items() if not seconds)
-    if len(never_run) <= len(known):
-        return []
-    folders = {PurePosixPath(path).parent for path in record.files}
-    nearest = {folder for path in edited for folder in _list_folders_of_tests(path, folders)}
-    modules = {_name_module(path) for path in edited if path.suffix == ".py"}
-    importers = {path for path in never_run if _imports_any(record.files[str(path)], modules)}
-    nearby = [path for path in never_run if path in importers or path.parent in nearest]
-    names = tuple(f"test_{path.stem.removeprefix('test_')}" for path in edited)
-    return [str(path) for path in sorted(nearby, key=lambda path: (not path.name.startswith(names), path not in importers))]
-
-
 def _list_folders_of_tests(path: PurePosixPath, folders: Collection[PurePosixPath]) -> Sequence[PurePosixPath]:
     """Return the folder that mirrors that of a file, or else the nearest one above it. Commands have their own folders."""
     if path.is_relative_to(COMMANDS):
         return FRONT_ENDS
     mirrored = path if path.is_relative_to("tests") else "tests" / path
     return [folder for folder in mirrored.parents if folder in folders][:1]
-
-
-def _name_module(path: PurePosixPath) -> str:
-    return ".".join(path.with_suffix("").parts).removesuffix(".__init__")
 
 
 def _imports_any(source: bytes, modules: Set[str]) -> bool:
