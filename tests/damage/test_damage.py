@@ -22,8 +22,8 @@ from tests.damage.originals import Original, list_originals
 from tests.damage.trial import Fault, isolate, run, try_seeds
 from tests.sampling import sample
 
-BATCH = 1000
-"""The seeds of one case take about 30 processor seconds."""
+BATCH = 500
+"""The seeds of one case. The first batch has each original and each kind of mutation."""
 
 
 def call_in_fork(function: Callable[..., Any], *arguments: Any) -> Any:
@@ -39,7 +39,7 @@ def describe_faults(seeds: range) -> list[str]:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("first", sample(range(0, 20 * BATCH, BATCH), [0]))
+@pytest.mark.parametrize("first", sample(range(0, 20_000, BATCH), [0]))
 def test_damaged_inputs(first):
     faults = call_in_fork(describe_faults, range(first, first + BATCH))
     assert not faults, "\n".join([*faults, "To repeat a seed: python -m tests.damage SEED 1"])
