@@ -214,9 +214,10 @@ def write_errors_of_an_api_server(markers):
 def write_crashing_programs(markers):
     Path("crash").write_text(f"#!/bin/sh\necho '{draw_panic(markers)}' >&2\nexit 2\n")
     Path("crash").chmod(0o700)
-    yield "explore raft --node ./crash --jobs 1", INVALID
+    yield "explore raft-elections --node ./crash --jobs 1", INVALID
     yield "conform elector --jobs 1 --out out/logs -- ./crash", {2, 3}
-    yield "conform scheduler --jobs 1 --out out/logs -- ./crash", {2, 3}
+    yield "conform scheduler binding --jobs 1 --out out/logs -- ./crash", {2, 3}
+    yield "conform scheduler corpus --family scheduler-volumes --jobs 1 --out out/logs -- ./crash", {2, 3}
     save("plan.yaml", {"steps": [{"create": markers.draw_secret()}]})
     yield "operator plan.yaml --jobs 1 --out out/logs -- ./crash", {2, 3}
     yield "operator plan.yaml --jobs 1 --stub 5432=./crash -- ./crash", {2, 3}
