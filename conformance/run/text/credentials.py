@@ -59,7 +59,8 @@ def conceal_output(text: str) -> str:
 
 def replace_forms(forms: str, text: str, replace: Callable[[str], str]) -> str:
     """Return a text with each credential replaced that `forms` finds, which is CREDENTIAL or UNMISTAKABLE."""
-    parts, copied = [], 0
+    parts: list[str] = []
+    copied = 0
     for start, end in _find_credentials(forms, text):
         if not _PLACEHOLDER.match(text, start):
             parts += text[copied:start], replace(text[start:end])
