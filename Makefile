@@ -78,9 +78,12 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof bugs
 
 # Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once, side by side.
+COLLECT := $(RUN) pytest --collect-only -qq -p no:cacheprovider > /dev/null
 .PHONY: compiled
-compiled: setup
-	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only -q > /dev/null; wait $$!
+compiled: setup .venv/compiled
+.venv/compiled: .venv/ready
+	$(COLLECT) tests/conformance & $(COLLECT) --ignore=tests/conformance & $(RUN) tests.loaded_commands && touch $@; wait
+	test -e $@
 
 PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
