@@ -3,8 +3,6 @@ package main
 
 import (
 	"os"
-	"os/signal"
-	"syscall"
 
 	"k8s.io/apimachinery/pkg/util/wait"
 	cloudprovider "k8s.io/cloud-provider"
@@ -17,11 +15,6 @@ import (
 )
 
 func main() {
-	// Go writes its coverage counters only on a regular exit.
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGUSR1)
-	go func() { <-signals; os.Exit(0) }()
-
 	settings, err := options.NewCloudControllerManagerOptions()
 	if err != nil {
 		panic(err)
