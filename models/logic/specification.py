@@ -40,8 +40,6 @@ from kubeproof.models.logic.structures import View
 from kubeproof.models.logic.theorems import Theorem
 from kubeproof.models.logic.variants import Mechanism, Switches, Variants
 
-RESERVED: frozenset[str] = frozenset()
-"""The words that users' code must avoid as names. There are none, since the prover marks its own."""
 MEMBERS_MAX = 9
 """The most elements of which a solver is given all majorities."""
 
