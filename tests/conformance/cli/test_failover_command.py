@@ -94,7 +94,13 @@ def read_text(*words):
 
 
 TIMERS = {
-    "--lease 15s": ("VIOLATED", "FAILED: 1 problem (", "if the API server is slow, kube-controller-manager", "defaults"),
+    "--lease 15s": (
+        "VIOLATED",
+        "FAILED: 1 problem (",
+        "if the API server is slow, kube-controller-manager",
+        "or the API server is slow, kube-scheduler",
+        "defaults",
+    ),
     "--lease 11s": ("VIOLATED", "manager and kube-scheduler", "or the API server is slow, kube-controller-manager"),
     "--lease 27s": ("VIOLATED", "if the API server is slow, kube-scheduler", "for an instant"),
     "--lease 28s": ("HOLDS", "paused", "less than 8 s"),

@@ -64,7 +64,8 @@ def test_an_event_that_holds_says_what_that_means(screen):
 def test_a_pending_pod_has_only_the_reason_why_no_node_fits(screen):
     text = tell(1, ["manifests", API, "--event", "rollout", "--nodes", "3", "--no-suggestions"])
     assert "3 node(s) didn't match pod anti-affinity rules\n" in text
-    screen(text, match="Pending|fix:")
+    screen(text, match="Pending")
+    screen(text, match="fix: .*--no-suggestions")
 
 
 def test_an_immutable_template_is_not_quoted(screen, tmp_path):
@@ -105,6 +106,7 @@ def test_verify_advises_no_option_that_it_lacks(screen, tmp_path, flags):
     text = tell(2, ["verify", *flags], tmp_path)
     assert ("`single_replicas = true`" in text) == bool(flags)
     assert not re.findall("--(?:zones|single-replicas|forbid)", text)
+    assert all(fact in text for fact in ("`zones`", "tolerated: Service api"))
     screen(text, match="`zones`|tolerated:|`single_replicas")
 
 
@@ -188,7 +190,8 @@ def test_an_error_without_steps_has_a_fix(screen, tmp_path):
     text = tell(1, ["manifests", "job.yaml", "-v", "--event", "install"], tmp_path)
     assert text.splitlines()[0].endswith("[containers_created]")
     assert text.splitlines()[3].startswith("  fix:")
-    screen(text, match="^VIOLATED|fix:")
+    screen(text, match="^VIOLATED .*Job migrate")
+    screen(text, match="fix:")
     screen(text, match="not checked: .*pods_placed")
 
 
@@ -317,6 +320,7 @@ def test_an_uncounted_outage_names_the_webhook_that_fails_closed(screen, tmp_pat
     file = shops.saved(tmp_path, [shops.workload(replicas=1), shops.service(), head | {"webhooks": [webhook]}])
     text = shops.kubeproof("manifests", file, "--event", "node_loss", "--jobs", 1)[1]
     assert ("webhook check.example.com" in text) == (policy == "Fail")
+    assert "tolerated: Service web" in text
     screen(text, match="tolerated: Service web|webhook check")
 
 
@@ -335,4 +339,6 @@ def test_a_concealed_complaint_says_why_it_is_cut():
 
 def test_manifests_without_a_workload_get_advice(screen, tmp_path):
     (tmp_path / "a.yaml").write_text("{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}")
-    screen(run(["manifests", "a.yaml"], tmp_path).stdout)
+    text = tell(3, ["manifests", "a.yaml"], tmp_path)
+    assert "workloads" in text
+    screen(text)

@@ -58,21 +58,21 @@ def test_a_difference_says_who_has_sent_what(screen, field, reference, server):
 
 
 @pytest.mark.parametrize(
-    ("action", "args"),
+    ("action", "args", "fact"),
     [
-        ("request", {"method": "GET", "path": "/api"}),
-        ("response", {"code": 201, "body": {"kind": "Pod", "metadata": {"name": "p"}}}),
-        ("response", {"code": 404, "body": {"kind": "Status", "message": "not found"}}),
-        ("response", {"code": 200, "body": ["no object"]}),
-        ("event", {"type": "BOOKMARK", "object": {"kind": "Pod"}}),
-        ("webhook-request", {"webhook": "w"}),
-        ("webhook-response", {"code": 200}),
-        ("webhook-response", {"text": "timeout"}),
-        ("compact", {"revision": 5}),
+        ("request", {"method": "GET", "path": "/api"}, "GET /api"),
+        ("response", {"code": 201, "body": {"kind": "Pod", "metadata": {"name": "p"}}}, "201: Pod p"),
+        ("response", {"code": 404, "body": {"kind": "Status", "message": "not found"}}, "404: not found"),
+        ("response", {"code": 200, "body": ["no object"]}, "200"),
+        ("event", {"type": "BOOKMARK", "object": {"kind": "Pod"}}, "BOOKMARK: Pod"),
+        ("webhook-request", {"webhook": "w"}, "webhook w "),
+        ("webhook-response", {"code": 200}, "200"),
+        ("webhook-response", {"text": "timeout"}, "timeout"),
+        ("compact", {"revision": 5}, "resourceVersion 5"),
     ],
 )
-def test_the_events_of_a_server_have_sentences(screen, action, args):
-    screen(describe_api_event(Event(action=action, actor="a", args={"number": 1, **args})))
+def test_the_events_of_a_server_have_sentences(screen, action, args, fact):
+    screen(describe_api_event(Event(action=action, actor="a", args={"number": 1, **args})), match=fact)
 
 
 def test_show_prints_no_bodies_of_a_server(screen, tmp_path):
@@ -153,7 +153,10 @@ def test_a_formula_is_introduced_as_what_the_specification_requires(screen):
 
 
 def test_a_compared_field_says_what_it_is_part_of(screen):
-    screen(*map(name_field, ["sends", "sends.body.reject", "state.node.raft.vote", "term"]))
+    screen(name_field("sends"), match="messages")
+    screen(name_field("sends.body.reject"), match="`reject` .* messages")
+    screen(name_field("state.node.raft.vote"), match="`node.raft.vote` .* state")
+    screen(name_field("term"), match="^term$")
 
 
 def test_a_line_of_an_operator_that_is_cut_off_says_so(screen):

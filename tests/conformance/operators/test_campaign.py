@@ -186,7 +186,7 @@ def test_holds_says_what_was_covered(screen, scripted: Any) -> None:
     screen(found.message, match="11 faults .* 2 writes and 1 step")
     assert f"({TESTS - 2} tests with faults, 2 without)" in found.message
     assert [*found.not_judged] == ["no_denied_request"]
-    screen(found.text, match="tested with")
+    screen(found.text, match="tested with .*crash before.*crash after.*failed write")
     screen(*found.notes, match="no Lease")
 
 
@@ -202,7 +202,8 @@ def test_a_group_is_reported_with_its_simplest_fault(
     assert (found.verdict, found.property, group.faults[0], len(group.faults)) == ("violated", "same_state", KILL, 6)
     assert (group.diff, group.log) == (["- ConfigMap b"], ["ready"])
     screen(group.effect, match="step 1, ConfigMap b")
-    screen(found.text, match=r"6 tests fail| 1\. step 1")
+    screen(found.text, match="6 tests fail")
+    screen(found.text, match=r" 1\. step 1")
     assert re.search(r"  --> plan.yaml:\d+: step 1, create\n", found.text)
     assert f"add {group.id} to `accept`" in found.text
     assert is_parallel or [name for name in group.faults if runs[name] > 1] == [KILL]
@@ -420,6 +421,7 @@ def test_a_doubt_does_not_hide_a_violation_without_a_fault(screen, scripted, mon
     runs = scripted(lambda *_: Run(denied=(Denied("get", "", "secrets", "default"),)))
     found = result()
     assert (found.property, runs[KILL]) == ("no_denied_request", 0)
+    assert "missing permission" in found.text
     screen(found.text, match="fix:")
 
 
@@ -461,7 +463,7 @@ def test_an_operator_that_writes_nothing_is_unknown(screen, scripted: Any) -> No
     scripted(lambda *_: Run(""))
     found = result()
     assert found.verdict == "unknown"
-    screen(found.message)
+    screen(found.message, match="writes nothing")
 
 
 def test_an_exit_is_bad_input_without_a_fault_and_a_violation_with_one(scripted: Any) -> None:

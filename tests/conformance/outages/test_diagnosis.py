@@ -102,19 +102,19 @@ def test_the_advice_for_an_address_without_timers_gives_a_verdict():
 
 
 @pytest.mark.parametrize(
-    "setting",
+    ("setting", "fact"),
     [
-        "etcd: {external: {a: 4}}",
-        "endpoint: {backends: [cp-1, cp-2]}",
-        "endpoint: {check: {path: none}}",
-        "flags: {kube-controller-manager: {pod-eviction-timeout: 1m}}",
+        ("etcd: {external: {a: 4}}", "even"),
+        ("endpoint: {backends: [cp-1, cp-2]}", "cp-3"),
+        ("endpoint: {check: {path: none}}", "health check"),
+        ("flags: {kube-controller-manager: {pod-eviction-timeout: 1m}}", "pod-eviction-timeout"),
     ],
 )
-def test_what_looks_like_a_mistake_is_a_warning(screen, setting):
+def test_what_looks_like_a_mistake_is_a_warning(screen, setting, fact):
     [result] = check_lines(ZONES, setting, "failures: [worker]")
     [problem] = diagnose([result]).problems
     assert (result.verdict, problem.heading.word, problem.places[0].quote) == ("holds", "warning", setting)
-    screen(problem.sentence)
+    screen(problem.sentence, match=fact)
 
 
 @pytest.mark.parametrize(

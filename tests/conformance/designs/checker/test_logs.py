@@ -606,7 +606,7 @@ def test_a_design_needs_a_resource(screen, design):
     design.write_text(PASSWORDS.replace(', resource="databases.shop.example"', "").replace('resource="secrets", ', ""))
     result = check_against(str(design), [log], None, Limits())
     assert result.verdict is Verdict.INVALID
-    screen(result.message)
+    screen(result.message, match="kinds with a resource")
 
 
 # ---- the log of a real API server

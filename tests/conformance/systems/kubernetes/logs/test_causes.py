@@ -198,6 +198,7 @@ def test_a_wrong_write_is_a_diff_in_the_lanes_of_its_process_and_its_workload(sc
     assert lanes == {name: ["drawn", "drawn", "wrong"] for name in ("mover at 192.0.2.1", "Deployment shop/web")}
     assert axis["sentences"][0]["diff"] == ["@@ from resourceVersion 1 to 4", '- spec.nodeName: "n1"', '+ spec.nodeName: "n2"']
     assert "Deployment shop/web" in axis["summary"][1]
+    assert "no cause" in axis["summary"][2]
     assert not axis["texts"]
     screen(*axis["summary"][1:])
 

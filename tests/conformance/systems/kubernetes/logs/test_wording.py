@@ -90,7 +90,7 @@ def test_events_about_pods_are_not_taken_for_pods(screen, tell):
 
 
 def test_a_line_that_is_quoted_in_part_says_so(screen, tell):
-    screen(tell(3, "words " * 20), match="^INVALID")
+    screen(tell(3, "words " * 20), match="^INVALID .*starts with 'words ")
 
 
 @pytest.mark.parametrize(("logged", "reference"), [(4, None), (None, 4)])
