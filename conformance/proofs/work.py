@@ -105,7 +105,7 @@ class ProofOptions:
     forbidden: Sequence[str] = ()
     """The hazards of designs that count as violations."""
     advises_on_hazards: bool = True
-    """Whether remedies are also tested for the declared hazards of designs. No verdict depends on them."""
+    """Whether a remedy is also sought for each declared hazard of a design. No verdict depends on a remedy."""
     isolates: bool = False
     """Whether each batch of tasks has a new context of Z3, so that no outcome depends on what its worker has done before."""
     effort: int = 1

@@ -20,6 +20,7 @@ def isolate_solver():
 
 @use_new_context()
 def refute(name):
+    """The search has a context of its own, because its terms would slow down the proof of a remedy."""
     whole = Outline.of(load(WRONG[name].write_source()))
     claim = whole.properties[-1]
     outline = Outline(whole.kinds, whole.decisions, [claim])
