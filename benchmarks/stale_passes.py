@@ -33,8 +33,10 @@ def verify(clone: Path, options: Sequence[str], *, has_cache: bool = True) -> li
 
 
 def compare(clone: Path, row: Row, options: Sequence[str]) -> bool:
-    """Print what a mistake does, and return whether the cache has changed nothing."""
+    """Print what a mistake does, and return whether it is reported in the same way with the cache."""
     verify(clone, options)
+    if not all("kept" in result for result in verify(clone, options)):
+        sys.exit("the main job does not reuse its passes")
     passes = clone.with_name("cache") / "kubeproof/passes"
     unchanged = shutil.copytree(passes, clone.with_name("unchanged"), dirs_exist_ok=True)
     file = clone / row.file
@@ -46,11 +48,11 @@ def compare(clone: Path, row: Row, options: Sequence[str]) -> bool:
     first, second = ([EVIDENCE.sub("", repr([*map(result.get, COMPARED)])) for result in run] for run in runs)
     reused = sum("kept" in result for result in cached)
     failed = sum(result["verdict"] != "holds" for result in fresh)
-    outcome = "equal" if first == second else "DIFFERENT"
+    outcome = "DIFFERENT" if first != second else "equal" if failed else "NOT REPORTED"
     print(f"{outcome}: line {row.line}, {row.file}: {reused} of {len(cached)} results are reused, and {failed} fail", flush=True)
     for result in sorted({*first} ^ {*second}):
         print(f"    only {'with' if result in first else 'without'} the cache: {result}")
-    return first == second
+    return first == second and failed > 0
 
 
 def main() -> None:

@@ -12,13 +12,13 @@ import kubeproof
 from kubeproof.conformance.reuse import watching
 from kubeproof.conformance.reuse.record import Edits, add_logs, apply_edits, read_record, write_record
 from kubeproof.conformance.reuse.surroundings import hash_surroundings
-from kubeproof.conformance.reuse.watching import PACKAGE, Watcher
+from kubeproof.conformance.reuse.watching import PACKAGE, Watcher, split_dependency
 from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.disk.cache import locate_cache_folder
 from kubeproof.conformance.run.disk.unfinished import PARTS
 from kubeproof.conformance.workers.executor import WorkerLost
 from kubeproof.conformance.workers.forking import call_in_fork
-from kubeproof.conformance.workers.processes import Supervisors
+from kubeproof.conformance.workers.processes import make_supervising_executor
 
 SAVE_EVERY_S = 120
 """A run that is killed loses the passes of about so much time."""
@@ -45,24 +45,33 @@ class Passes:
     ) -> Generator[tuple[T, R | WorkerLost]]:
         """Yield each batch with its result as soon as it is ready. The passes are saved also after an interruption."""
         saved_at = time.monotonic()
-        # The workers only fork. So no batch depends on another one, or on what this process does with the results.
-        finished = Supervisors(jobs).map_unordered(partial(_run_in_fork, work, open_log), batches, lambda: None)
+        # The workers only fork, so no batch depends on another one.
+        finished = make_supervising_executor(jobs).map_unordered(partial(_run_in_fork, work, open_log), batches, lambda: None)
         try:
             for batch, result, log in finished:
                 self._logs.append(log)
                 if time.monotonic() - saved_at > SAVE_EVERY_S:
-                    self.save()
+                    self._save()
                     saved_at = time.monotonic()
                 yield batch, result
         finally:
-            self.save()
+            self._save()
 
-    def save(self) -> None:
-        """Write the record. That of a run without new passes still has the present files, which spares their comparison."""
+    def _save(self) -> None:
+        """Write the record, with the passes of the batches that have finished."""
         with _pause():
             self._record = add_logs(self._record, self._logs, self._root, kubeproof.IMPORTED_AT)
             self._logs.clear()
             write_record(self._file, self._record)
+
+
+def forget_user_files() -> None:
+    """Let no check depend on what the command line has done with the user's files, such as opening a report."""
+    if watching.watcher:
+        own = "__init__.py", *(f"{part}/" for part in PARTS)
+        for dependency in [*watching.watcher.noted]:
+            if not split_dependency(dependency)[1].startswith(own):
+                del watching.watcher.noted[dependency]
 
 
 def _pause() -> AbstractContextManager[None]:

@@ -30,14 +30,22 @@ def _split(path: str, source: bytes) -> tuple[str, defaultdict[str, str]]:
                 take_bodies(node, f"{prefix}{node.name}.")
             elif isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
                 bodies[prefix + node.name] += ast.dump(node)  # A property and its setter have one name.
-                # A caller can read the docstring, and make a generator, without starting the function.
-                node.body = [ast.Expr(ast.Constant(repr((ast.get_docstring(node, clean=False), _yields(node)))))]
+                node.body = [ast.Expr(ast.Constant(_describe_outside(node)))]
 
     tree = ast.parse(source, path)
     # The parser accepts some mistakes, such as `break` outside a loop, for which the import of the whole module fails.
     compile(tree, path, "exec", dont_inherit=True)
     take_bodies(tree, "")
     return ast.dump(tree), bodies
+
+
+def _describe_outside(function: ast.FunctionDef | ast.AsyncFunctionDef) -> str:
+    """Return what matters of a body although it never starts.
+
+    A caller can read the docstring, and make a generator. And a NamedTuple whose method uses `super` cannot be created.
+    """
+    uses_class = any(isinstance(node, ast.Name) and node.id in ("super", "__class__") for node in ast.walk(function))
+    return repr((ast.get_docstring(function, clean=False), _yields(function), uses_class))
 
 
 def _yields(node: ast.AST) -> bool:

@@ -5,12 +5,23 @@ decide whether that happens here, in forked processes (processes.py) or on a ray
 not depend on that.
 """
 
+import signal
 from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 
 
 class WorkerLost(Exception):
     """Raised if workers have exited without a result. The message says which, and why."""
+
+
+def describe_exit(name: str, code: int) -> str:
+    """Say how a worker has exited. A negative code is the signal that has killed it."""
+    if code == -signal.SIGKILL:
+        return f"{name} was killed by SIGKILL, which the kernel sends when memory runs out"
+    if code < 0:
+        cause = next((known.name for known in signal.Signals if known == -code), f"signal {-code}")
+        return f"{name} was killed by {cause}"
+    return f"{name} exited with code {code}"
 
 
 class Executor(Protocol):

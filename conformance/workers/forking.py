@@ -7,12 +7,13 @@ process of multiprocessing, such a copy can be made in a worker.
 import os
 import signal
 from collections.abc import Callable
+from contextlib import suppress
 from multiprocessing.connection import Connection, Pipe
 from threading import Thread
 from typing import NoReturn
 
 from kubeproof.conformance.run.process.internal_errors import keep_traceback
-from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.conformance.workers.executor import WorkerLost, describe_exit
 
 CHECK_EVERY_S = 0.5
 
@@ -25,16 +26,19 @@ def call_in_fork[R](work: Callable[[], R], check: Callable[[], None]) -> R:
         ours.close()
         _serve(work, theirs)
     theirs.close()
+    received: list[R | Exception] = []
     try:
         while not ours.poll(CHECK_EVERY_S):
             check()
-        result: R | Exception = ours.recv()
-    except EOFError, OSError:  # The latter means that it has ended in the middle of its result.
-        raise WorkerLost("a forked process has ended without a result, as when memory runs out") from None
+        with suppress(EOFError, OSError):  # The latter means that it has ended in the middle of its result.
+            received.append(ours.recv())
     finally:
         ours.close()
         os.kill(pid, signal.SIGKILL)
-        os.waitpid(pid, 0)
+        _, status = os.waitpid(pid, 0)
+    if not received:
+        raise WorkerLost(describe_exit("a forked process", os.waitstatus_to_exitcode(status)))
+    [result] = received
     if isinstance(result, Exception):
         raise result
     return result

@@ -18,7 +18,7 @@ from typing import Any
 from kubeproof.conformance.run.process.children import exit_with_parent
 from kubeproof.conformance.run.process.internal_errors import keep_traceback
 from kubeproof.conformance.run.results.machine import fit_workers
-from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
+from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost, describe_exit
 from kubeproof.conformance.workers.pool import Pool
 
 BACKLOG_PER_PROCESS = 3
@@ -36,6 +36,12 @@ def make_local_executor(count: int) -> Executor:
     # Workers are daemons, which multiprocessing allows no children.
     can_fork = "fork" in get_all_start_methods() and not current_process().daemon
     return Processes(count) if count > 1 and can_fork else InProcess()
+
+
+def make_supervising_executor(count: int) -> Executor:
+    """Return the same for tasks that fork workers of their own."""
+    executor = make_local_executor(count)
+    return Supervisors(executor.size) if isinstance(executor, Processes) else executor
 
 
 def map_in_order[T, R](
@@ -111,14 +117,7 @@ class Process:
     def _describe_exit(self) -> str:
         """Wait for a process that has closed its pipe, and describe how it has exited."""
         self._process.join()
-        name = self._process.name
-        code = self._process.exitcode or 0
-        if code == -signal.SIGKILL:
-            return f"{name} was killed by SIGKILL, which the kernel sends when memory runs out"
-        if code < 0:
-            cause = next((known.name for known in signal.Signals if known == -code), f"signal {-code}")
-            return f"{name} was killed by {cause}"
-        return f"{name} exited with code {code}"
+        return describe_exit(self._process.name, self._process.exitcode or 0)
 
 
 class Processes(Pool[Process]):

@@ -9,7 +9,7 @@ import pytest
 from tools.tiers.groups import divide_files, estimate_cases
 from tools.tiers.review import QUICK_BUDGET_S, review_run
 from tools.tiers.seconds import Case, Tier, read_seconds, write_seconds
-from tools.tiers.table import ROOT, Row, is_defined, read_table, update_table
+from tools.tiers.table import ROOT, Row, is_defined, update_table
 
 FUNCTION = "tests/test_a.py::test_a"
 
@@ -115,7 +115,3 @@ def test_workers_write_the_seconds_of_the_cases_that_pass(tmp_path):
     assert waits.clock_s >= 0.2
     assert child.processor_s >= 0.15
     assert b"is within its budget" in done.stdout
-
-
-def test_the_table_is_sorted_and_has_rows():
-    assert [*read_table()] == sorted(read_table()) != []

@@ -5,6 +5,7 @@ import json
 import os
 import sys
 import time
+import traceback
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -18,7 +19,7 @@ from kubeproof.conformance.run.limits import available_processors
 from kubeproof.conformance.workers.executor import WorkerLost
 from tools.selection.children import install_start_line, share_fork_server
 from tools.selection.order import sort_test_files
-from tools.selection.plugin import NotingPasses
+from tools.selection.plugin import Outcomes
 from tools.selection.reach import follow_names
 from tools.selection.watcher import LOG_VARIABLE, ROOT_VARIABLE
 
@@ -29,6 +30,9 @@ WORKERS_MAX = 8
 def run_changed_tests(watcher: Watcher, options: Sequence[str]) -> int:
     """Run the cases outside `slow` that have not passed since an edit has last reached them. Returns an exit code."""
     root = watcher.root
+    if paths := [option for option in options if option.startswith("tests/")]:
+        print(f"expected options of pytest, got the path {paths[0]}: run pytest itself for that", file=sys.stderr)
+        return INVALID_INPUT
     with watcher.pause():
         install_start_line()
     try:
@@ -91,7 +95,23 @@ def _run_pytest(folder: str, passed: Mapping[str, str], options: Sequence[str], 
         arguments = ["-q", "-m", "not slow", f"--basetemp={own}/pytest", *options, path]
         # The plugins were imported with all other modules.
         arguments.append("-Wignore::pytest.PytestAssertRewriteWarning")
-        code = pytest.main(arguments, [NotingPasses(watcher, path, passed.keys())])
+        has_passed = False
+        outcomes = Outcomes(passed.keys(), Path(folder))
+        try:
+            has_passed = pytest.main(arguments, [outcomes]) in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED)
+        except Exception:  # pytest raises a warning that belongs to no test, such as one about a file that is left open.
+            traceback.print_exc()
+        else:
+            _note_passes(watcher, path, outcomes)
         sys.stdout.flush()
         output.seek(0)
-        return code in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED), output.read().strip()
+        return has_passed, output.read().strip()
+
+
+def _note_passes(watcher: Watcher, path: str, outcomes: Outcomes) -> None:
+    """They are noted at the end, since each case also depends on the teardown of its fixtures."""
+    if outcomes.cases is not None:
+        watcher.note_pass(path, json.dumps(outcomes.cases))
+    # The error of a shared fixture is reported for the last case, which may not even use it.
+    for case in () if outcomes.has_failed_teardown else sorted(outcomes.passed - outcomes.failed):
+        watcher.note_pass(case, "")

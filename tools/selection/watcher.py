@@ -56,7 +56,9 @@ class WatcherOfTests(Watcher):
 
     def write_to(self, log: IO[bytes]) -> None:
         if self.log is None:  # The imports until now were made for all tests, and reach.py covers them.
-            self.noted = dict.fromkeys(each for each in self.noted if not each.startswith(Use.IMPORTS))
+            for dependency in [*self.noted]:
+                if dependency.startswith(Use.IMPORTS):
+                    del self.noted[dependency]
         super().write_to(log)
 
     def note_path(self, place: str | Path) -> None:

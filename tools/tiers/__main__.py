@@ -2,6 +2,7 @@
 
 import click
 
+from tools.tiers.review import is_much_slower
 from tools.tiers.seconds import read_seconds
 from tools.tiers.table import ROOT, is_defined, read_table, update_table, write_table
 
@@ -11,7 +12,7 @@ FOLDER = ROOT / "build/seconds"
 
 @click.command()
 def main() -> None:
-    """Update tests/long.tsv from the last runs of `make ci`, `make test` and `make test-long`, and list its new rows."""
+    """Update tests/long.tsv from the last runs of the tests, and list its new and grown rows."""
     files = sorted(FOLDER.glob("*.tsv"))
     if not files:
         raise click.ClickException(f"{FOLDER} has no times: run `make ci` or `make test` first")
@@ -20,8 +21,11 @@ def main() -> None:
     write_table(new)
     for file in files:
         file.unlink()  # Otherwise a test that is made cheaper would keep the time of an old run.
-    for function in sorted(new.keys() - old.keys()):
-        click.echo(f"new row: {function} ({new[function].seconds:.2f} s)")
+    for function, row in sorted(new.items()):
+        if function not in old:
+            click.echo(f"new row: {function} ({row.seconds:.2f} s)")
+        elif is_much_slower(row.seconds, old[function].seconds):
+            click.echo(f"much slower: {function} ({row.seconds:.2f} s in place of {old[function].seconds:.2f} s)")
 
 
 if __name__ == "__main__":

@@ -33,12 +33,14 @@ def review_run(cases: Sequence[Case], table: Mapping[str, Row]) -> Iterator[str]
     yield from _name_slower({function: spent / slowness for function, spent in seconds.items()}, table)
 
 
+def is_much_slower(seconds: float, expected: float) -> bool:
+    """Return whether a time is worth reporting."""
+    return seconds > max(SLOWER * expected, expected + NOTICEABLE_S)
+
+
 def _name_slower(seconds: Mapping[str, float], table: Mapping[str, Row]) -> Iterator[str]:
-    slower = []
-    for function in sorted(seconds, key=seconds.__getitem__, reverse=True):
-        expected = _get_seconds(table, function)
-        if seconds[function] > max(SLOWER * expected, expected + NOTICEABLE_S):
-            slower.append(function)
+    slower = [function for function in seconds if is_much_slower(seconds[function], _get_seconds(table, function))]
+    slower.sort(key=seconds.__getitem__, reverse=True)
     for function in slower[:NAMED_MAX]:
         row = f"its row has {table[function].seconds:.1f} s" if function in table else "it has no row"
         yield f"Much slower: {function} takes {seconds[function]:.1f} s, and {row}."

@@ -43,9 +43,12 @@ PORTABLE = CheckOptions, ReplayOptions, ExploreOptions
 def check_shipped(options: VerifyOptions, execution: Execution) -> Iterator[tuple[str, Iterable[Result]]]:
     """Yield the name and the results of each group of what ships with kubeproof."""
     parts = select_parts(options.part)  # A slip is reported before the reference is imported.
+    execution.keep_runs()
+    from kubeproof.conformance.reuse.batches import forget_user_files
+
+    forget_user_files()
     from kubeproof.conformance.commands.verify.shipped import make_plan, run_groups
 
-    execution.keep_runs()
     plan = make_plan(parts, is_quick=options.quick)
     for line in plan.skipped:
         execution.tell(line)

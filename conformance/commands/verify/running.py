@@ -12,22 +12,18 @@ from kubeproof.conformance.commands.job import split_job
 from kubeproof.conformance.reuse.batches import Passes
 from kubeproof.conformance.reuse.watching import PACKAGE, Watcher
 from kubeproof.conformance.run.disk import kept
-from kubeproof.conformance.run.disk.unfinished import PARTS
+from kubeproof.conformance.run.disk.unfinished import PARTS, StoredResult, restore_result, store_result
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import report_gap
-from kubeproof.conformance.run.results.details.base import Details
-from kubeproof.conformance.run.results.details.kinds import read_details
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.text.progress import show_position
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
 from kubeproof.conformance.workers.interruptions import make_gap
-from kubeproof.conformance.workers.processes import Processes, Supervisors, make_local_executor
+from kubeproof.conformance.workers.processes import make_supervising_executor
 
 Batch = Sequence[str]
 """The names of some checks that one process runs in turn."""
 _Finished = dict[str, list[Result]]
-_Stored = kept.Kept[list[tuple[Result, dict[str, object]]]]
-"""Results, each apart from its details, whose type is known only after its kind was read."""
 
 
 class Check(NamedTuple):
@@ -92,9 +88,7 @@ class Runner:
             batch, limits = task
             return {name: _run_check(name, checks[name], limits.restart()) for name in batch}
 
-        executor = cluster or make_local_executor(jobs)
-        if isinstance(executor, Processes):
-            executor = Supervisors(executor.size)  # The proofs have workers of their own.
+        executor = cluster or make_supervising_executor(jobs)  # The proofs have workers of their own.
         yield from executor.map_unordered(work, ((batch, self._limits()) for batch in batches), lambda: None)
 
     def _run_watched(self, passes: Passes, batches: Sequence[Batch], jobs: int) -> Generator[_Finished]:
@@ -122,13 +116,9 @@ def _run_check(name: str, check: Check, limits: Limits) -> list[Result]:
 
 
 def _encode(results: Sequence[Result]) -> str:
-    stored = [(replace(result, details=Details()), dict(result.details)) for result in results]
-    return msgspec.json.encode(kept.Kept(f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}", stored)).decode()
+    return msgspec.json.encode(kept.Kept(f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}", [*map(store_result, results)])).decode()
 
 
 def _decode(value: str) -> list[Result]:
-    stored = msgspec.json.decode(value, type=_Stored)
-    return [
-        replace(result, seconds=0.0, details=read_details(result.kind, fields | {"kept": stored.time}))
-        for result, fields in stored.value
-    ]
+    stored = msgspec.json.decode(value, type=kept.Kept[list[StoredResult]])
+    return [replace(restore_result(result, kept=stored.time), seconds=0.0) for result in stored.value]

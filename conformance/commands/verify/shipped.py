@@ -7,6 +7,7 @@ that an edit has reached. job.py covers `verify` in a user's repository.
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing
+from math import ceil
 from textwrap import wrap
 from typing import NamedTuple
 
@@ -91,7 +92,8 @@ def run_groups(
     Without a cluster, `jobs` local processes share it.
     """
     processes = jobs or available_processors()
-    groups = [*_list_groups(plan, lambda: cluster or make_local_executor(processes))]
+    # The proofs run beside the other checks, so they get only a part of the processes.
+    groups = [*_list_groups(plan, lambda: cluster or make_local_executor(ceil(processes / 2)))]
     all_checks = {name: check for group in groups for name, check in group.checks.items()}
     divided = plan.list_checks()
     others = [(name,) for name in all_checks if name not in divided]
@@ -105,12 +107,17 @@ def run_groups(
                 runs.append(result)
             yield result
 
-    job = "main job" if plan.is_quick else "full job"
-    runner = Runner(all_checks, [*others, *plan.batches], limits, processes, cluster, job)
+    runner = Runner(all_checks, [*others, *plan.batches], limits, processes, cluster, _name_job(plan, limits()))
     with closing(runner), throttle_collector(), spare_existing():
         yield from ((group.title, fetch(group)) for group in groups)
         if runs and all(map(has_expected_outcome, runs)):  # Otherwise the failures say what is missing.
             yield SUBJECT, [report_properties(read_claims(), runs, [part for part in PARTS if part not in plan.parts])]
+
+
+def _name_job(plan: Plan, limits: Limits) -> str:
+    """A time limit extends the budgets of searches, so a check may pass only with one."""
+    traits = {"quick": plan.is_quick, "time": limits.has_time_limit, "memory": limits.has_memory_limit}
+    return "-".join(["verify", *filter(traits.get, traits)])
 
 
 def _list_groups(plan: Plan, executor: Callable[[], Executor]) -> Iterator[Group]:

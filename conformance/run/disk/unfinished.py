@@ -94,15 +94,26 @@ class Unfinished[T]:
             os.unlink(self._path)
 
 
-_StoredResult = tuple[Result, dict[str, object]]
+StoredResult = tuple[Result, dict[str, object]]
 """A result, and apart from it its details, whose type is known only after its kind was read."""
+
+
+def store_result(result: Result) -> StoredResult:
+    """Return a result in the form that can be decoded again."""
+    return replace(result, details=Details()), dict(result.details)
+
+
+def restore_result(stored: StoredResult, **further: object) -> Result:
+    """Return a stored result, with further fields in its details."""
+    result, fields = stored
+    return replace(result, details=read_details(result.kind, fields | further))
 
 
 class UnfinishedResults:
     """The journal of a command with many results. Only those that hold are kept, so the evidence of a failure is always fresh."""
 
     def __init__(self, command: str) -> None:
-        self._kept: Unfinished[_StoredResult] = Unfinished((command, hash_program()), _StoredResult)
+        self._kept: Unfinished[StoredResult] = Unfinished((command, hash_program()), StoredResult)
         self._has_unknown = False
 
     @cached_property
@@ -115,11 +126,10 @@ class UnfinishedResults:
         program.
         """
         if kept := self._kept.get(name):
-            result, fields = kept
-            return replace(result, details=read_details(result.kind, fields))
+            return restore_result(kept)
         result = judge()
         if result.verdict is Verdict.HOLDS and not self._is_outdated:
-            self._kept.add(name, (replace(result, details=Details()), dict(result.details)))
+            self._kept.add(name, store_result(result))
         self._has_unknown |= result.verdict is Verdict.UNKNOWN
         return result
 

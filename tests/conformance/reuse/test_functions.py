@@ -56,6 +56,7 @@ if LIMIT:
         ("size=1", "size=2", "module price"),
         ("The price.", "The cost.", "module price"),
         ("yield 1", "return [1]", "module count"),
+        ("return 4", "return super().size", "module Order.size"),
         ("def count", "def recount", "module count recount"),
         ("yield 1", "yield 1; break", "module"),
         ("yield 1", "yield (", "module"),

@@ -7,12 +7,14 @@ import subprocess
 import sys
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from math import inf
 
 import pytest
 
-from kubeproof.conformance.commands.verify import checks
+from kubeproof.conformance.commands.verify import checks, shipped
 from kubeproof.conformance.commands.verify.claims import SUBJECT
+from kubeproof.conformance.commands.verify.groups import Group
 from kubeproof.conformance.commands.verify.running import Check, Runner
 from kubeproof.conformance.report.fields import get_kept_time
 from kubeproof.conformance.reuse import watching
@@ -69,7 +71,21 @@ def test_only_a_pass_that_has_started_no_program_is_reused():
 def test_a_lost_batch_is_unknown_and_hides_no_other():
     offered = {"lost": make_check(before=lambda: os._exit(1)), "right": make_check()}
     for _ in range(2):
-        assert [result.verdict for result in fetch_all(offered, job="job")] == [Verdict.UNKNOWN, Verdict.HOLDS]
+        lost, right = fetch_all(offered, job="job")
+        assert (lost.verdict, right.verdict) == (Verdict.UNKNOWN, Verdict.HOLDS)
+        assert "exited with code 1" in lost.message
+
+
+@pytest.mark.usefixtures("cache")
+def test_a_pass_with_a_time_limit_is_not_reused_without_one(monkeypatch):
+    """A time limit extends the budgets of searches."""
+    monkeypatch.setattr(shipped, "_list_groups", lambda *_: [Group("all", {"it": make_check()})])
+
+    def run(limits):
+        return list_reused(result for _, group in shipped.run_groups(shipped.Plan([], True, [], []), limits) for result in group)
+
+    limited = partial(Limits, TIMEOUT_S)
+    assert (run(limited), run(Limits), run(limited)) == ([False], [False], [True])
 
 
 @pytest.mark.usefixtures("cache")
@@ -90,7 +106,7 @@ def test_nothing_is_reused_if_the_cache_is_off(monkeypatch):
 # The command as users start it, with a few checks. The second script gets the memos of the first.
 COMMAND = """
 import sys
-sys.argv = ["kubeproof", "verify", "--shipped", "--quick", "--part", "raft", "--json"]
+sys.argv = ["kubeproof", "verify", "--shipped", "--quick", "--part", "raft", "--json", "--junit", "results.xml"]
 from kubeproof.conformance.cli import main
 from kubeproof.conformance.commands.verify import proofs, shipped
 proofs.NAMES = ["backup"]
@@ -130,5 +146,6 @@ def test_the_command_repeats_only_the_checks_that_an_edit_reaches(tmp_path):
     assert (everything > SCRIPTS, failed) == (True, set())
     assert verify_after("controllers/replica_set.py", "def _scale(", "# A comment.\ndef _scale(") == (set(), set())
     assert verify_after("controllers/replica_set.py", "min(-surplus,", "min(1 - surplus,") == (SCRIPTS, SCRIPTS)
+    assert verify_after("controllers/replica_set.py", "min(1 - surplus,", "min(-surplus,") == (SCRIPTS, set())
     # The data of the API server is read once, into a memo.
-    assert verify_after("apiserver/schema/types.json", "{", "{ ")[0] >= SCRIPTS
+    assert verify_after("apiserver/schema/types.json", "{", "{ ") == (SCRIPTS, set())

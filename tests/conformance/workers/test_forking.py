@@ -28,7 +28,7 @@ def test_its_exception_is_raised_here():
 
 
 def test_its_death_is_a_lost_worker():
-    with pytest.raises(WorkerLost, match="without a result"):
+    with pytest.raises(WorkerLost, match="killed by SIGKILL"):
         call_in_fork(lambda: os.kill(os.getpid(), signal.SIGKILL), go_on)
 
 

@@ -1,7 +1,7 @@
 """A small project whose tests depend on its code in each of the ways that a record must see.
 
 Where work is shared, the tests come in pairs, and the second one gets the result that the first has computed. Each other
-test gets a file of its own, since a test also depends on the earlier ones of its file.
+test gets a file of its own, since a test also depends on the others of its file.
 """
 
 import os

@@ -38,7 +38,7 @@ def test_a_failed_case_runs_until_it_passes_and_its_neighbours_do_not(shop):
     assert "1 failed, 1 deselected" in done.stdout
     edit(shop, "impl/prices.py", "return 100 ", "return 1 ")
     done = run_selection(shop)
-    assert (done.returncode, list_files(done)) == (0, {"plain": "1 passed"})
+    assert (done.returncode, list_files(done)) == (0, {"plain": "2 passed"})
 
 
 def test_what_an_option_has_deselected_stays_due(shop):
@@ -48,8 +48,28 @@ def test_what_an_option_has_deselected_stays_due(shop):
     assert list_files(run_selection(shop)) == {"memo": "1 passed"}
 
 
-@pytest.mark.parametrize("source", ["import absent\n", "import os\ndef test_new(): os._exit(0)\n"])
-def test_a_file_that_cannot_be_collected_or_that_ends_its_process_stays_due(shop, source):
+def test_a_case_that_is_only_planned_has_not_passed(shop):
+    edit(shop, "tests/test_new.py", "", "def test_new(): assert False\n")
+    run_selection(shop, "--setup-plan")
+    assert list_files(run_selection(shop)) == {"new": "1 failed"}
+
+
+TEARDOWN = """
+import pytest
+
+@pytest.fixture(scope="module")
+def server():
+    yield
+    raise OSError
+
+def test_first(server): pass
+def test_last(): pass
+"""
+AFTER_ALL = "def test_new(request): request.config.add_cleanup(lambda: 1 / 0)\n"
+
+
+@pytest.mark.parametrize("source", ["import absent\n", "import os\ndef test_new(): os._exit(0)\n", TEARDOWN, AFTER_ALL])
+def test_a_file_that_fails_outside_its_cases_stays_due(shop, source):
     edit(shop, "tests/test_new.py", "", source)
     for _ in range(2):
         done = run_selection(shop, "-x")
