@@ -18,6 +18,7 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[1]
 # The checkout may have any name, so no folder on `sys.path` would do.
 FINDER = """\
+"PYTEST_DONT_REWRITE: Python imports this before pytest, which would warn of that."
 import sys
 from importlib.util import spec_from_file_location
 
@@ -32,10 +33,14 @@ class CheckoutFinder:
 
 sys.meta_path.append(CheckoutFinder)
 """
-# The first line of a script cannot name a path with a space.
+# The first line of a script cannot name a path with a space. So both the shell and Python can read this one.
 SCRIPT = """\
 #!/bin/sh
-exec {python} -P -c 'import sys; sys.argv[0] = "kubeproof"; from {module} import {function}; {function}()' "$@"
+'''exec' {python} "$0" "$@"
+' '''
+from {module} import {function}
+
+{function}()
 """
 
 
