@@ -12,7 +12,7 @@ import kubeproof
 from kubeproof.conformance.reuse import watching
 from kubeproof.conformance.reuse.record import Edits, add_logs, apply_edits, read_record, write_record
 from kubeproof.conformance.reuse.surroundings import hash_surroundings
-from kubeproof.conformance.reuse.watching import PACKAGE, Watcher, split_dependency
+from kubeproof.conformance.reuse.watching import PACKAGE, Use, Watcher, split_dependency
 from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.disk.cache import locate_cache_folder
 from kubeproof.conformance.run.disk.unfinished import PARTS
@@ -70,7 +70,9 @@ def forget_user_files() -> None:
     if watching.watcher:
         own = "__init__.py", *(f"{part}/" for part in PARTS)
         for dependency in [*watching.watcher.noted]:
-            if not split_dependency(dependency)[1].startswith(own):
+            use, path, _ = split_dependency(dependency)
+            # The checks may also use code from elsewhere, such as an editable package, and it would not be noted again.
+            if use not in (Use.IMPORTS, Use.EXECUTES) and not path.startswith(own):
                 del watching.watcher.noted[dependency]
 
 
