@@ -38,7 +38,8 @@ def tabulate_entry_points() -> str:
     folder = ROOT / "conformance/commands"
     rows = []
     for job in sorted(folder.glob("*/**/job.py")):
-        modules = sorted({*re.findall(r"from kubeproof\.conformance\.(?!commands|run|report)(\S+) import", job.read_text())})
+        imported = re.findall(r"from kubeproof\.conformance\.(?!commands|report|reuse|run)(\S+) import", job.read_text())
+        modules = sorted({*imported})
         link = f"[{job.parent.relative_to(folder)}](../../{job.relative_to(ROOT)})"
         rows.append((link, ", ".join(map(code, modules)) or "the jobs of the other commands"))
     return table(("the job of this command", "calls these modules of `conformance`"), rows)
