@@ -33,7 +33,7 @@ class CheckoutFinder:
 
 sys.meta_path.append(CheckoutFinder)
 """
-# The first line of a script cannot name a path with a space. So both the shell and Python can read this one.
+# The first line of a script cannot name a path with a space, so the shell starts Python. To Python, that command is a string.
 SCRIPT = """\
 #!/bin/sh
 '''exec' {python} "$0" "$@"
