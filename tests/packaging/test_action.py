@@ -181,6 +181,7 @@ def test_a_broken_configuration_closes_no_alert(origin, run_action):
 
 
 @pytest.mark.slow
+@pytest.mark.xdist_group("installations")
 def test_a_cached_environment_gets_the_current_version_of_a_further_package(published, origin, run_action):
     files = {
         "deploy/kubeproof.toml": 'models = ["lock.py"]\n',
