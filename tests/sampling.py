@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterable
+from itertools import cycle, islice, product
 from typing import Any
 
 import pytest
@@ -16,6 +17,13 @@ def sample_first(cases: Iterable[Any]) -> list[Any]:
     """Return all cases as parameters. All but the first have the marker `slow`. A plain tuple holds the arguments of one case."""
     first, *others = cases
     return [first, *map(_mark_slow, others)]
+
+
+def sample_pairs(firsts: Collection[Any], seconds: Collection[Any]) -> list[Any]:
+    """Return all pairs as parameters. All have the marker `slow`, except so many that each value occurs in one."""
+    count = max(len(firsts), len(seconds))
+    quick = [*islice(zip(cycle(firsts), cycle(seconds), strict=False), count)]
+    return [pair if pair in quick else _mark_slow(pair) for pair in product(firsts, seconds)]
 
 
 def _mark_slow(case: Any) -> Any:
