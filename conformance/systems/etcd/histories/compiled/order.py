@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     WATCH_REQUEST,
     KnownStrings,
     compiled,
+    subroutine,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import has_written
 
@@ -98,7 +99,7 @@ class Order(NamedTuple):
     unanswered: Any
 
 
-@compiled
+@subroutine
 def classify_operation(slots: Any, known: KnownStrings, operation: int) -> int:
     """Return the kind of an operation."""
     request = slots[operation + OPERATION.request]
@@ -196,7 +197,7 @@ def survey(slots: Any, known: KnownStrings, operation: int, stale: int, watch: i
         watch = slots[watch]
 
 
-@compiled
+@subroutine
 def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
     for field in (TXN.operations_on_success, TXN.operations_on_failure):
         step = slots[txn + field]
@@ -211,7 +212,7 @@ def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
             step = slots[step]
 
 
-@compiled
+@subroutine
 def _count_range(slots: Any, wanted: int, counts: Any, is_key: Any) -> None:
     if slots[wanted + RANGE.end] != 0:
         counts[C.ranges] += 1
@@ -290,14 +291,14 @@ def is_in_time(order: Order) -> bool:
     return True
 
 
-@compiled
+@subroutine
 def _read_revision(slots: Any, request: int, returned: int) -> int:
     """Return the revision whose state a response reflects."""
     wanted = slots[request + REQUEST.range]
     return slots[wanted + RANGE.revision] if wanted and slots[wanted + RANGE.revision] else returned
 
 
-@compiled
+@subroutine
 def _fill(slots: Any, known: KnownStrings, operation: int, order: Order, is_stale: bool) -> None:
     """Write all operations except the writers to `order.others`. Each advances the offset of its revision in `order.first`."""
     while operation:
@@ -311,7 +312,7 @@ def _fill(slots: Any, known: KnownStrings, operation: int, order: Order, is_stal
         operation = slots[operation]
 
 
-@compiled
+@subroutine
 def _link(slots: Any, known: KnownStrings, operation: int, txn: int, order: Order, count: int) -> int:
     """Link a transaction to the keys that it may change."""
     for field in (TXN.operations_on_success, TXN.operations_on_failure):

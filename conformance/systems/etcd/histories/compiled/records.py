@@ -26,7 +26,9 @@ compiler = Compiler(
     module=f"{__package__}.replay",
     work="the check of long histories, which takes about 20 s",
 )
-compiled: Any = compiler(_nrt=False)
+compiled: Any = compiler(_nrt=False, no_cfunc_wrapper=True)
+subroutine: Any = compiler(_nrt=False, no_cfunc_wrapper=True, no_cpython_wrapper=True)
+"""Only compiled code may call such a function. It lacks the wrapper for Python, which takes long to compile."""
 
 OPERATION = assign_slots(operations.Operation)
 REQUEST = assign_slots(operations.Request)

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     REQUEST,
     KnownStrings,
     compiled,
+    subroutine,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import (
     KEY,
@@ -97,7 +98,7 @@ def replay(
     return 0
 
 
-@compiled
+@subroutine
 def _replay_non_writer(slots: Any, words: Any, known: KnownStrings, store: Store, operation: int, revision: int) -> bool:
     """Return whether an operation agrees with the state of this revision, and changes no key.
 
@@ -140,7 +141,7 @@ def follow(slots: Any, words: Any, known: KnownStrings, store: Store, order: Ord
 # ---- revisions without an acknowledged write
 
 
-@compiled
+@subroutine
 def _fill_gap(slots: Any, words: Any, known: KnownStrings, store: Store, order: Order, revision: int) -> bool:
     """Apply a revocation, or a transaction without a response, that explains a revision. Returns whether there is one."""
     latest_call = order.ends[2 * revision + 1]
@@ -178,7 +179,7 @@ def _fill_gap(slots: Any, words: Any, known: KnownStrings, store: Store, order: 
     return False
 
 
-@compiled
+@subroutine
 def _are_leased(slots: Any, known: KnownStrings, store: Store, order: Order, number: int, lease: int) -> bool:
     """Return whether all events of a list delete keys that have this lease."""
     while number:
@@ -190,7 +191,7 @@ def _are_leased(slots: Any, known: KnownStrings, store: Store, order: Order, num
     return True
 
 
-@compiled
+@subroutine
 def _apply_events(slots: Any, known: KnownStrings, store: Store, order: Order, revision: int) -> None:
     """Apply the watch events of a revision to the store, whichever request has caused them."""
     number = order.shown[revision]

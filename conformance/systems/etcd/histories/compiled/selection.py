@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     TXN,
     KnownStrings,
     compiled,
+    subroutine,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import has_written
 from kubeproof.conformance.systems.etcd.histories.order import MAY_WRITE, READS, WRITES
@@ -98,7 +99,7 @@ def select(
     return count
 
 
-@compiled
+@subroutine
 def _may_read_chosen_key(
     slots: Any, known: KnownStrings, wanted: int, chosen: Any, ranks: Any, lowest: int, highest: int
 ) -> bool:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.systems.etcd.histories.compiled.records import PAIR, RANGE, RESULT, VALUE, compiled
+from kubeproof.conformance.systems.etcd.histories.compiled.records import PAIR, RANGE, RESULT, VALUE, subroutine
 
 KEY, REVISION, VERSION, VALUE_AT, LEASE_AT, BEFORE, SAME_LEASE = range(7)
 """The columns of a change. A deletion has version 0. `BEFORE` is the key's previous change, `SAME_LEASE` the lease's previous
@@ -41,7 +41,7 @@ class Store(NamedTuple):
 # ---- changes
 
 
-@compiled
+@subroutine
 def change(store: Store, key: int, revision: int, value: int, lease: int, exists: bool) -> None:
     """Put or delete a key. `lease` is an index into `store.leases`, or -1."""
     changes = store.changes
@@ -67,14 +67,14 @@ def change(store: Store, key: int, revision: int, value: int, lease: int, exists
             node += node & -node
 
 
-@compiled
+@subroutine
 def find_lease(store: Store, lease: int) -> int:
     """Return the index of an id in `store.leases`, or -1."""
     index: Any = np.searchsorted(store.leases, lease)
     return index if index < len(store.leases) and store.leases[index] == lease else -1
 
 
-@compiled
+@subroutine
 def delete_leased_keys(store: Store, lease: int, revision: int) -> int:
     """Delete all keys of a lease. Returns how many these are."""
     number = store.leased[lease]
@@ -92,7 +92,7 @@ def delete_leased_keys(store: Store, lease: int, revision: int) -> int:
 # ---- reads
 
 
-@compiled
+@subroutine
 def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
     """Return whether two values may be the same. Long ones may be recorded as their hash."""
     text = slots[value + VALUE.value]
@@ -106,7 +106,7 @@ def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
     return text == other_text and digest == other_digest
 
 
-@compiled
+@subroutine
 def hash_string(words: Any, text: int) -> int:
     """Return the 32-bit FNV-1a hash of a string, as the robustness tests compute it."""
     digest = 0x811C9DC5
@@ -116,7 +116,7 @@ def hash_string(words: Any, text: int) -> int:
     return digest
 
 
-@compiled
+@subroutine
 def is_read_correct(slots: Any, words: Any, store: Store, wanted: int, result: int, open_end: int) -> bool:
     """Return whether the result of a read is confirmed by the current state. `open_end` is the end of an unbounded range."""
     start = slots[wanted + RANGE.start]
@@ -157,7 +157,7 @@ def is_read_correct(slots: Any, words: Any, store: Store, wanted: int, result: i
     return returned == existing
 
 
-@compiled
+@subroutine
 def _count_keys_before(store: Store, rank: int) -> int:
     count = 0
     while rank > 0:
@@ -166,7 +166,7 @@ def _count_keys_before(store: Store, rank: int) -> int:
     return count
 
 
-@compiled
+@subroutine
 def _matches_change(slots: Any, words: Any, store: Store, number: int, pair: int, keys_only: int) -> bool:
     changes = store.changes
     value = slots[pair + PAIR.value]

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     TXN,
     TXN_ANSWER,
     KnownStrings,
-    compiled,
+    subroutine,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import (
     REVISION,
@@ -31,7 +31,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import (
 )
 
 
-@compiled
+@subroutine
 def choose_branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
     """Return the first operation of the branch that a transaction takes, and whether its conditions have failed."""
     condition = slots[txn + TXN.conditions]
@@ -48,7 +48,7 @@ def choose_branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
     return slots[txn + TXN.operations_on_success], False
 
 
-@compiled
+@subroutine
 def has_written(slots: Any, known: KnownStrings, txn: int, response: int) -> bool:
     """Return whether the response says that the transaction has changed something."""
     failed = slots[response + TXN_ANSWER.failure]
@@ -62,7 +62,7 @@ def has_written(slots: Any, known: KnownStrings, txn: int, response: int) -> boo
     return False
 
 
-@compiled
+@subroutine
 def run(slots: Any, words: Any, known: KnownStrings, store: Store, txn: int, response: int, revision: int) -> bool:
     """Run a transaction, whose changes get this revision. Returns whether the response is confirmed; 0 stands for any."""
     step, failed = choose_branch(slots, store, txn)
@@ -100,7 +100,7 @@ def run(slots: Any, words: Any, known: KnownStrings, store: Store, txn: int, res
     return result == 0
 
 
-@compiled
+@subroutine
 def can_have_made(slots: Any, words: Any, known: KnownStrings, store: Store, txn: int, events: Any, event: int) -> bool:
     """Return whether a transaction, if run now, would cause all events in the linked list that starts at `event`."""
     first, _ = choose_branch(slots, store, txn)

@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
     WATCH_REQUEST,
     KnownStrings,
     compiled,
+    subroutine,
 )
 from kubeproof.conformance.systems.etcd.histories.compiled.store import BEFORE, KEY, REVISION, VALUE_AT, VERSION, Store, is_same
 
@@ -42,7 +43,7 @@ def find_suspicious_revisions(
     return (low if high else 0), high
 
 
-@compiled
+@subroutine
 def _check_watch(
     slots: Any,
     words: Any,
@@ -111,7 +112,7 @@ def _check_watch(
     return low, high
 
 
-@compiled
+@subroutine
 def _find_missed_revision(
     slots: Any, words: Any, store: Store, request: int, first: int, last: int, delivered_by: Any, watch_number: int
 ) -> int:
@@ -159,7 +160,7 @@ def find_responses_in_range(slots: Any, watch: int, low: int, high: int) -> tupl
     return (start if count else 0), count
 
 
-@compiled
+@subroutine
 def _find_change(store: Store, revision: int, key: int) -> int:
     """Return the change of a key at a revision, or 0 if there is none."""
     for change in range(store.first[revision], store.first[revision + 1]):
@@ -168,7 +169,7 @@ def _find_change(store: Store, revision: int, key: int) -> int:
     return 0
 
 
-@compiled
+@subroutine
 def _matches_change(slots: Any, words: Any, known: KnownStrings, store: Store, event: int, change: int) -> bool:
     """Return whether an event describes a change correctly."""
     changes = store.changes
@@ -188,7 +189,7 @@ def _matches_change(slots: Any, words: Any, known: KnownStrings, store: Store, e
     return is_known and is_same(slots, words, slots[previous + PREVIOUS.value], changes[before, VALUE_AT])
 
 
-@compiled
+@subroutine
 def _selects(slots: Any, words: Any, request: int, key: int) -> bool:
     """Return whether a watch selects a key. A prefix is compared eight bytes at a time."""
     wanted = slots[request + WATCH_REQUEST.key]

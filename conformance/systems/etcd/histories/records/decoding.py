@@ -34,7 +34,7 @@ from kubeproof.conformance.systems.etcd.histories.records.texts import (
     scan_string,
     unescape,
 )
-from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, compiled, load_word
+from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, compiled, load_word, subroutine
 
 QUOTE, COMMA, COLON, OPEN, CLOSE, BEGIN, END, MINUS, ZERO, NINE = b'",:{}[]-09'
 BACKSLASH = 92
@@ -247,13 +247,13 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
         frames[outer, IS_FIRST] = 0
 
 
-@compiled
+@subroutine
 def _classify_failure(at: int, end: int) -> int:
     """Return why decoding stops at unexpected input. Near the end of the block, a token may merely be cut off."""
     return MORE_TEXT if at + 8 > end else UNUSUAL
 
 
-@compiled
+@subroutine
 def skip_space(text: Any, at: int) -> int:
     """Return the offset of the next byte that is not white space. The zeros after the text end the loop."""
     byte = text[at]
@@ -263,7 +263,7 @@ def skip_space(text: Any, at: int) -> int:
     return at
 
 
-@compiled
+@subroutine
 def _parse_field_name(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tuple[int, int]:
     """Return the field whose name starts here (-1 if the struct has none), and the offset of the colon after it.
 
@@ -287,7 +287,7 @@ def _parse_field_name(text: Any, at: int, fields: Fields, struct: int, expected:
     return -1, skip_space(text, at + 1) if text[at] == QUOTE else at
 
 
-@compiled
+@subroutine
 def _parse_integer(text: Any, at: int) -> tuple[int, int, bool]:
     """Return the offset after a number, its value, and whether it is an integer that fits into a slot."""
     is_negative = text[at] == MINUS

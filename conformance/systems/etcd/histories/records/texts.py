@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.systems.etcd.histories.records.words import compiled, count_trailing_zero_bytes, load_word
+from kubeproof.conformance.systems.etcd.histories.records.words import compiled, count_trailing_zero_bytes, load_word, subroutine
 
 _ONES = np.uint64(0x0101010101010101)
 _HIGH = np.uint64(0x8080808080808080)
@@ -88,13 +88,13 @@ def intern_bytes(texts: Texts, text: Any, length: int) -> int:
     return intern_hashed(texts, text, 0, length, digest)
 
 
-@compiled
+@subroutine
 def _mix(digest: Any) -> Any:
     digest *= _FACTOR
     return digest ^ (digest >> _HALF)
 
 
-@compiled
+@subroutine
 def scan_string(text: Any, at: int) -> tuple[int, Any]:
     """Scan a string up to the first quotation mark, backslash or control character. Returns that offset, and the digest."""
     digest = _EMPTY
@@ -111,7 +111,7 @@ def scan_string(text: Any, at: int) -> tuple[int, Any]:
         at += 8
 
 
-@compiled
+@subroutine
 def intern_hashed(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int:
     """Intern a string whose digest is known. Returns its number, or -1 if it is new and the table is full."""
     if length == 0:
@@ -142,7 +142,7 @@ def intern_hashed(texts: Texts, text: Any, at: int, length: int, digest: Any) ->
     return number
 
 
-@compiled
+@subroutine
 def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
     if words[number] != np.uint64(length):
         return False
@@ -155,7 +155,7 @@ def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
     return True
 
 
-@compiled
+@subroutine
 def unescape(text: Any, at: int, plain: Any) -> tuple[int, int]:
     """Copy a string to `plain` with its escapes resolved. Returns the offset at which it has stopped, and the length.
 
@@ -188,7 +188,7 @@ def unescape(text: Any, at: int, plain: Any) -> tuple[int, int]:
     return at, length
 
 
-@compiled
+@subroutine
 def _parse_hex(text: Any, at: int) -> int:
     """Return the value of four hexadecimal digits, or -1 if they are invalid."""
     code = 0
@@ -201,7 +201,7 @@ def _parse_hex(text: Any, at: int) -> int:
     return code
 
 
-@compiled
+@subroutine
 def _encode(code: int, plain: Any, length: int) -> int:
     """Append a character in UTF-8, and return the new length."""
     if code < 0x80:

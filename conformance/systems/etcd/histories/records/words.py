@@ -2,7 +2,7 @@
 
 `load_word` is an unaligned 64-bit load from an array of bytes, and `count_trailing_zero_bytes` finds the first marked byte in
 such a word. Loads may reach past the end of the text, so every buffer needs MARGIN extra bytes. This module also has the
-`compiled` decorator of the folder.
+decorators of the folder.
 """
 
 from pathlib import Path
@@ -16,7 +16,10 @@ from kubeproof.conformance.run.disk.compiling import Compiler
 
 MARGIN = 32
 
-compiled: Any = Compiler(Path(__file__).parent)(_nrt=False)
+_compiler = Compiler(Path(__file__).parent)
+compiled: Any = _compiler(_nrt=False, no_cfunc_wrapper=True)
+subroutine: Any = _compiler(_nrt=False, no_cfunc_wrapper=True, no_cpython_wrapper=True)
+"""Only compiled code may call such a function. It lacks the wrapper for Python, which takes long to compile."""
 
 
 @intrinsic
