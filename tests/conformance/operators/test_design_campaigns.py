@@ -8,7 +8,7 @@ import kubeproof
 from kubeproof.conformance.cli.init import EXAMPLES
 from kubeproof.conformance.run.results.verdict import Verdict
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("one_order")]
 
 GOAL = """
 design.watch(Database)

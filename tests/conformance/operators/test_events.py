@@ -164,6 +164,7 @@ def run_campaign(folder: Path, only: str, *bugs: str) -> Any:
         pytest.param("tires", "unavailable forbidden", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.usefixtures("one_order")
 def test_each_event_reveals_a_planted_bug(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, bugs: str, kinds: str) -> None:
     monkeypatch.setattr("kubeproof.conformance.operators.campaign.RETRY_S", 0)
     result = run_campaign(tmp_path, f"^({kinds.replace(' ', '|')}) [23]", *bugs.split())
@@ -172,6 +173,7 @@ def test_each_event_reveals_a_planted_bug(tmp_path: Path, monkeypatch: pytest.Mo
     assert {name.split()[0] for group in confirmed for name in group.faults} == {*kinds.split()}, result
 
 
+@pytest.mark.usefixtures("one_order")
 def test_a_correct_operator_withstands_the_events(tmp_path: Path) -> None:
     result = run_campaign(tmp_path, "^(.*-child|reuse-name|foreground|resync|unavailable|forbidden) [23]")
     assert (result.verdict, len(result.coverage)) == ("holds", 7), result

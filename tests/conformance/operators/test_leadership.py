@@ -80,6 +80,7 @@ def has_written_late(journal: Path) -> bool:
     ],
     ids=str,
 )
+@pytest.mark.usefixtures("one_order")
 def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_path, options, failing):
     result = run_campaign(options)
     verdict = "violated" if failing else "holds"
@@ -102,6 +103,7 @@ def test_an_operator_stops_writing_before_its_lease_expires(run_campaign, tmp_pa
         pytest.param("retry=1.8 deadline=4.5", "unsafe_timers", marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.usefixtures("one_order")
 def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_):
     result = run_campaign(options, only="^lease-hangs")
     assert result.verdict == "holds", result
@@ -113,6 +115,7 @@ def test_what_client_go_allows_is_a_hazard(run_campaign, tmp_path, options, id_)
     assert format_plain_text([present(result)]).startswith("HAZARD ") == is_late
 
 
+@pytest.mark.usefixtures("one_order")
 def test_a_release_does_not_excuse_another_bug(run_campaign):
     result = run_campaign("releases=2.9 persists")
     assert [name for group in result.details.groups for name in group.faults] == ["lease-fails 1"]

@@ -37,10 +37,11 @@ def plan(tmp_path: Path) -> Path:
         pytest.param("none", "^kill-after 1.*1$", None, marks=pytest.mark.long),
         pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=pytest.mark.slow),
         pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=pytest.mark.slow),
-        pytest.param("panics", "^reject 1", "exit", marks=pytest.mark.long),
+        pytest.param("panics", "^reject 1.*a-1 #1$", "exit", marks=pytest.mark.long),
         pytest.param("elect", None, None, marks=pytest.mark.slow),
     ],
 )
+@pytest.mark.usefixtures("one_order")
 def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None) -> None:
     result = kubeproof.operator(plan, [*widgets.COMMAND, bug], only=only, patience_s=0.5)
     assert result.verdict == ("violated" if effect else "holds"), result
@@ -48,6 +49,7 @@ def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None
 
 
 @pytest.mark.parametrize(("bug", "verdict"), [("first-only", "violated"), pytest.param("none", "holds", marks=pytest.mark.slow)])
+@pytest.mark.usefixtures("one_order")
 def test_an_operator_must_finish_what_its_older_version_has_begun(plan: Path, bug: str, verdict: str) -> None:
     older = [*widgets.COMMAND, "none"]
     result = kubeproof.operator(plan, [*widgets.COMMAND, bug], upgrade_from=older, only="^upgrade 1 create.*a-1", patience_s=0.5)
@@ -57,6 +59,7 @@ def test_an_operator_must_finish_what_its_older_version_has_begun(plan: Path, bu
 
 @pytest.mark.long
 @pytest.mark.parametrize(("bug", "verdict"), [("counts", "violated"), pytest.param("none", "holds", marks=pytest.mark.slow)])
+@pytest.mark.usefixtures("one_order")
 def test_a_requeue_falls_into_a_stalled_watch(plan, bug, verdict):
     result = kubeproof.operator(plan, [*widgets.COMMAND, bug, "requeues=0.8"], only="^hold 1 configmaps$", patience_s=1)
     assert result.verdict == verdict, result
@@ -64,6 +67,7 @@ def test_a_requeue_falls_into_a_stalled_watch(plan, bug, verdict):
 
 
 @pytest.mark.parametrize(("switch", "verdict"), [("gives-up", "unknown"), ("stumbles", "holds")])
+@pytest.mark.usefixtures("one_order")
 def test_a_reconcile_must_not_fail_until_its_step_ends(plan: Path, switch: str, verdict: str) -> None:
     result = kubeproof.operator(plan, [*widgets.COMMAND, switch], only="^down 1$", patience_s=0.3)
     assert result.verdict == verdict, result
@@ -106,6 +110,7 @@ def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tm
 
 
 @pytest.mark.parametrize(("bug", "violated"), [("first-only", "same_state"), pytest.param("none", None, marks=pytest.mark.slow)])
+@pytest.mark.usefixtures("one_order")
 def test_an_accepted_exit_hides_nothing_that_follows_the_restart(
     plan: Path, monkeypatch: pytest.MonkeyPatch, bug: str, violated: str | None
 ) -> None:

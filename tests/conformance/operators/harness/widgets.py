@@ -7,6 +7,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
@@ -45,6 +46,11 @@ def operator(*options: str, steps: Sequence[Step] = (CREATE,), setup: Sequence[A
 def at(kind: FaultKind, name: str, step: int = 1, verb: str = "create", number: int = 1) -> Fault:
     """A fault at a write of a ConfigMap."""
     return Fault(kind, step, Point(step, verb, "configmaps", name if name == "*" else f"default/{name}", number))
+
+
+def keep_one_order() -> None:
+    """The fixture `one_order`, as a patch for the process of a command."""
+    Campaign.orders = Campaign.orders[:1]
 
 
 def maps(state: State | None) -> list[str]:

@@ -133,6 +133,7 @@ def test_a_revision_that_the_operator_has_taken_away_is_still_used(snapshot):
 
 
 @pytest.mark.parametrize("is_planted", [False, True])
+@pytest.mark.usefixtures("one_order")
 def test_a_campaign_reports_the_rules(tmp_path, monkeypatch, is_planted):
     if is_planted:
         monkeypatch.setattr(Rollout, "max_surge", 3)  # the workers are forked

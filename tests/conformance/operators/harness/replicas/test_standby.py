@@ -18,7 +18,17 @@ from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.properties import find_acceptance
 from tests import commands
 from tests.conformance.operators.harness.sandbox.test_pod import needs_namespaces
-from tests.conformance.operators.harness.widgets import CREATE, DEFINITION, DELETE, GROW, WIDGETS, at, operator, run
+from tests.conformance.operators.harness.widgets import (
+    CREATE,
+    DEFINITION,
+    DELETE,
+    GROW,
+    WIDGETS,
+    at,
+    keep_one_order,
+    operator,
+    run,
+)
 
 COMMAND = (sys.executable, "-S", str(Path(__file__).parents[1] / "elected_operator.py"))
 STANDBY = Fault("standby", 0)
@@ -313,7 +323,7 @@ def run_deployed(folder, workload, options, only, *arguments):
     (folder / "install.yaml").write_text(json.dumps([DEFINITION, binding, workload]))
     (folder / "plan.yaml").write_text(json.dumps({"deploy": "install.yaml", "nodes": 1, "steps": [{"create": CREATE.value}]}))
     command = ["operator", str(folder / "plan.yaml"), "--json", "--only", only, "--patience", "0.3", *arguments]
-    return json.loads(commands.run([*command, "--", *COMMAND, *options.split()]).stdout)
+    return json.loads(commands.run([*command, "--", *COMMAND, *options.split()], patches=[keep_one_order]).stdout)
 
 
 @pytest.mark.parametrize(
@@ -368,7 +378,7 @@ def test_a_campaign_reports_its_standby(tmp_path, options, violated):
     only = "^standby" if violated else "^(standby|handover)"
     report = tmp_path / "report.html"
     arguments = ["operator", str(plan), "--json", "--only", only, "--patience", "0.3", "--report", str(report)]
-    result = json.loads(commands.run([*arguments, "--", *COMMAND, *options.split()]).stdout)
+    result = json.loads(commands.run([*arguments, "--", *COMMAND, *options.split()], patches=[keep_one_order]).stdout)
     assert [group["property"] for group in result["groups"]] == [violated] * bool(violated), result["message"]
     assert result["standby"] == ("a standby took part in 1 test" if violated else "a standby took part in 3 tests")
     if violated:
@@ -388,7 +398,7 @@ def test_a_user_can_require_the_release_of_the_lease(tmp_path):
     plan = tmp_path / "plan.yaml"
     plan.write_text(json.dumps({"setup": [DEFINITION], "nodes": 1, "steps": [{"create": CREATE.value}]}))
     arguments = ["operator", str(plan), "--json", "--only", "^handover 1$", "--patience", "0.3", "--require", "lease_is_released"]
-    result = json.loads(commands.run([*arguments, "--", *COMMAND, "keeps-lease"]).stdout)
+    result = json.loads(commands.run([*arguments, "--", *COMMAND, "keeps-lease"], patches=[keep_one_order]).stdout)
     assert result["verdict"] == "unknown"
     assert "has not released Lease widgets" in result["message"]
     assert any("without a leader for up to 600 s" in note for note in result["notes"])

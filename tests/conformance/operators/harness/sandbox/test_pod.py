@@ -162,6 +162,7 @@ def test_two_replicas_listen_on_the_same_port():
 @pytest.mark.long
 @needs_namespaces
 @pytest.mark.parametrize(("arguments", "verdict"), [((), "holds"), (("adds-again",), "violated")])
+@pytest.mark.usefixtures("one_order")
 def test_an_operator_that_dials_its_pods(arguments, verdict, tmp_path):
     plan = tmp_path / "plan.yaml"
     invariants = {"reported": {"eventually": 'objects("widgets").all(w, has(w.status) && w.status.pod == "a")'}}
