@@ -6,6 +6,7 @@ from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.flags import OF_CONTROLLER, explain_by_flags, find_concerning_flags
 from kubeproof.conformance.conform.result import check_component
+from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.operators.harness.inputs import REFERENCE
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.limits import Limits
@@ -49,6 +50,12 @@ def test_each_listed_controller_exists():
 
 def test_no_flag_explains_an_exit():
     assert not explain_by_flags(["fork", TOLERANCE], ["horizontal-pod-autoscaler"], "no_exit")
+
+
+@pytest.fixture(autouse=True)
+def one_run_without_faults(monkeypatch):
+    """The reference does the same in each."""
+    monkeypatch.setattr(campaign, "FAULT_FREE_RUNS", 1)
 
 
 def check_idle_autoscaler(plan, flag):

@@ -22,10 +22,13 @@ from tests.timing import TIMEOUT_S
 @pytest.mark.long
 @needed
 @pytest.mark.parametrize(
-    "name", ["raft-elections", *(pytest.param(name, marks=pytest.mark.slow) for name in ("raft-snapshot", "raft-membership"))]
+    ("name", "settings"),
+    sample_first(
+        [("raft-elections", ["messages=3"]), ("raft-elections", []), ("raft-snapshot", []), ("raft-membership", ["messages=2"])]
+    ),
+    ids=str,
 )
-def test_a_cluster_of_it_has_as_many_states_as_one_of_the_reference(name: str) -> None:
-    settings = ["messages=2"] if name == "raft-membership" else []
+def test_a_cluster_of_it_has_as_many_states_as_one_of_the_reference(name: str, settings: list[str]) -> None:
     theirs, ours = [explore_scenario(name, load(name, settings, node), Limits()).details for node in (NODE, REFERENCE)]
     figures = "distinct", "generated", "depth", "events", "local_steps"
     assert [theirs[each] for each in figures] == [ours[each] for each in figures]
@@ -40,13 +43,16 @@ KNOWN_BUGS = {
 
 @pytest.mark.long
 @needed
+@pytest.mark.parametrize("size", sample_first([["members=3", "messages=3"], []]), ids=["small", "shipped"])
 @pytest.mark.parametrize("bug", KNOWN_BUGS)
-def test_a_planted_bug_is_found_and_nothing_without_it(bug: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_planted_bug_is_found_and_nothing_without_it(
+    bug: str, size: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     name, broken, steps = KNOWN_BUGS[bug]
-    found = explore_scenario(name, nodes_of(name, NODE, [bug], []), Limits())
+    found = explore_scenario(name, nodes_of(name, NODE, [bug], [], *size), Limits())
     assert (found.verdict, found.property, found.details["steps"]) == (Verdict.VIOLATED, broken, steps)
-    assert explore_scenario(name, nodes_of(name, NODE, [], []), Limits()).verdict is Verdict.HOLDS
+    assert explore_scenario(name, nodes_of(name, NODE, [], [], *size), Limits()).verdict is Verdict.HOLDS
 
 
 @pytest.mark.long

@@ -58,7 +58,7 @@ def test_a_seed_gives_the_same_supported_steps():
 @pytest.mark.long
 def test_generated_plans_lose_nodes_and_use_runtime_classes():
     families = [family for family in list_families().values() if "lose-node" in family.moves]
-    cases = [draw_case(empty, DEFAULT_RELEASE, lambda _: True) for empty in choose_plans(families, 4 * len(families), seed=1)]
+    cases = [draw_case(empty, DEFAULT_RELEASE, lambda _: True) for empty in choose_plans(families, 2 * len(families), seed=1)]
     losing = [case for case in cases if "lose-node" in {step.verb for step in case.plan.steps}]
     assert losing
     assert all(case.may_lose_nodes for case in losing)

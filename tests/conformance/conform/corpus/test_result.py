@@ -120,12 +120,21 @@ def test_only_a_difference_that_recurs_fails_and_only_an_agreement_passes(confor
     assert message in found["message"]
 
 
+@pytest.fixture
+def low_limit(monkeypatch):
+    """A tenth of the writes that a step may have."""
+    monkeypatch.setattr(reference, "WRITES_MAX", 30)
+    monkeypatch.setattr("kubeproof.conformance.conform.corpus.trial.FEW_WRITES", 10)
+
+
+@pytest.mark.usefixtures("low_limit")
 def test_the_limit_of_writes_is_not_blamed_on_the_program(conform):
     large = Case("large", "replicaset", [[create_workload("ReplicaSet", reference.WRITES_MAX // 2)]])
     files.write_shipped("replicaset", [record(large)], "v1.34.3")
     assert conform("corpus -- ./fork", large=[THROTTLED + "replicas"])["verdict"] == "unknown"
 
 
+@pytest.mark.usefixtures("low_limit")
 def test_a_case_that_is_too_large_for_the_reference_stops_no_other():
     large = Case("large", "replicaset", [[create_workload("ReplicaSet", reference.WRITES_MAX + 1)]])
     small = record(CASES[1])

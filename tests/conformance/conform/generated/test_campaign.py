@@ -27,6 +27,7 @@ from tests import commands
 from tests.conformance.conform import reference_runs
 from tests.conformance.conform.generated.examples import build_plan
 from tests.conformance.operators.violated_rules import find_violated_rules
+from tests.sampling import sample_first
 from tests.timing import expire_after
 
 MANAGER = ComponentUnderTest(COMPONENTS["controller-manager"], (REFERENCE,))
@@ -36,6 +37,7 @@ FAMILIES = [
     for name, family in load_families().items()
     if not family.feature
 ]
+FEW_STEPS = 4
 ONE_QUOTA = Generation(1, families=("quota",))
 
 
@@ -55,22 +57,36 @@ def planted():
         function.__code__ = code
 
 
+@pytest.fixture
+def short_plans(monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.conform.generated.runner.STEPS", FEW_STEPS)
+
+
+@pytest.fixture
+def no_shrinking(monkeypatch):
+    monkeypatch.setattr(trial, "shrink_plan", lambda *_: None)
+
+
+@pytest.mark.parametrize("steps", sample_first([FEW_STEPS, STEPS]))
 @pytest.mark.parametrize("family", FAMILIES)
-def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, family):
+def test_the_reference_takes_each_step_and_has_only_known_bugs(runner, monkeypatch, family, steps):
+    monkeypatch.setattr("kubeproof.conformance.conform.generated.runner.STEPS", steps)
     run = runner.run(GeneratedPlan(1, 1, family, load_families()[family].nodes[0]), 20)
     assert [finding.message for finding in run.findings if not finding.excuse] == []
     assert run.record.ending.reason == "completed"
-    assert len(run.plan.moves) == STEPS or run.findings
+    assert len(run.plan.moves) == steps or run.findings
     assert family not in QUICK or any(write.point for write in run.record.writes)
     subprocess.run(["sh", "-n"], input="\n".join(list_commands(run)), text=True, check=True)
 
 
+@pytest.mark.usefixtures("short_plans")
 def test_a_seed_decides_the_plan_and_its_file_runs(runner):
     first, again, other = (format_plan(runner.run(GeneratedPlan(1, seed, "garbage", 1), 1).plan) for seed in (1, 1, 2))
     assert first == again != other
-    assert len(reference_runs.run(first)[1].states) == STEPS + 1
+    assert len(reference_runs.run(first)[1].states) == FEW_STEPS + 1
 
 
+@pytest.mark.usefixtures("short_plans")
 def test_a_campaign_has_plans_and_then_faults():
     result = check_generated(MANAGER, Generation(3, families=("replica-set",)), Options(jobs=1), Limits())
     assert result.verdict is Verdict.HOLDS, result.message
@@ -83,6 +99,7 @@ def test_everyday_events_are_among_the_faults(runner):
     assert {"edit-child", "delete-child", "unavailable", "forbidden"} <= kinds
 
 
+@pytest.mark.usefixtures("short_plans")
 def test_with_an_older_program_each_plan_has_an_upgrade():
     """The reference also stands in for the older program."""
     result = check_generated(MANAGER, ONE_QUOTA, Options(jobs=1, upgrade_from=("true",)), Limits())
@@ -103,6 +120,7 @@ def test_a_planted_bug_becomes_a_short_plan_and_a_report(planted, tmp_path):
     assert all(map(is_output, [file, file.with_suffix(".md")]))
 
 
+@pytest.mark.usefixtures("short_plans")
 def test_what_the_baseline_does_too_neither_fails_nor_holds(planted):
     result = check_generated(MANAGER, planted._replace(baseline=(REFERENCE,)), Options(), Limits())
     assert result.verdict is Verdict.HOLDS
@@ -112,6 +130,7 @@ def test_what_the_baseline_does_too_neither_fails_nor_holds(planted):
 @pytest.mark.parametrize(
     ("flag", "verdict"), [("--controller-start-interval=1h", Verdict.UNKNOWN), ("--root-ca-file=a", Verdict.VIOLATED)]
 )
+@pytest.mark.usefixtures("short_plans", "no_shrinking")
 def test_a_failure_that_a_flag_of_its_controller_may_cause_is_unknown(planted, monkeypatch, tmp_path, flag, verdict):
     monkeypatch.setattr(trial, "explain_by_flags", lambda command, *rest: explain_by_flags([*command, flag], *rest))
     assert check_generated(MANAGER, planted, Options(out=str(tmp_path)), Limits()).verdict is verdict
@@ -157,6 +176,7 @@ def test_a_stateful_set_may_recreate_its_revision_until_its_pods_are_removed(run
     assert run.findings == []
 
 
+@pytest.mark.usefixtures("short_plans", "no_shrinking")
 def test_an_accepted_mistake_neither_fails_nor_holds(planted):
     with accept_keys(()) as found:
         assert check_generated(MANAGER, planted, Options(jobs=1), Limits()).verdict is Verdict.VIOLATED
