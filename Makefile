@@ -77,11 +77,12 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof explore --group full
 	$(RUN) kubeproof bugs
 
-# Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once, side by side.
+# Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once for an environment, side by side.
 COLLECT := $(RUN) pytest --collect-only -qq -p no:cacheprovider > /dev/null
 .PHONY: compiled
 compiled: setup .venv/compiled
 .venv/compiled: .venv/ready
+	rm -f $@
 	$(COLLECT) tests/conformance & $(COLLECT) --ignore=tests/conformance & $(RUN) tests.loaded_commands && touch $@; wait
 	test -e $@
 
