@@ -62,17 +62,17 @@ LASTING = {
     "403 for deletions": Trouble(refuse=lambda method, *_: 403 if method == "DELETE" else None),
     "403 for all": Trouble(refuse=lambda *_: 403),
 }
-SLOW = ("SIGINT", "SIGTERM")
-"""Other troubles start with the same signals."""
-SLOW_FOR_CLUSTER = (*SLOW, "a lost response", "429 for each first deletion", "403 during a restart", "403 for all")
-"""`conform cluster` costs as much as the other two together."""
+IN_CI = {
+    "answers": (PASSING.keys() | LASTING.keys()) - {"SIGINT", "SIGTERM"},
+    "apiserver": {"further signals", "a lost response", "403 for deletions"},
+    "cluster": {"further signals", "an outage", "403 for deletions"},
+}
+"""The commands share their cleanup, so only the cheapest gets all troubles. Other troubles start with the omitted signals."""
 
 
 def combine(troubles):
     return [
-        pytest.param(
-            command, trouble, marks=[pytest.mark.slow] * (trouble in (SLOW_FOR_CLUSTER if command == "cluster" else SLOW))
-        )
+        pytest.param(command, trouble, marks=[pytest.mark.slow] * (trouble not in IN_CI[command]))
         for command in COMMANDS
         for trouble in troubles
     ]
