@@ -104,6 +104,8 @@ def test_a_row_explains_each_placeholder_of_its_command(command):
 @pytest.mark.parametrize("command", sample(SELF_CONTAINED, SELF_CONTAINED[:1]))
 def test_a_command_that_needs_nothing_measures_a_time(command):
     _, *words = shlex.split(command)
+    if "benchmarks.against_baseline" in words:
+        words += ["--rounds", "1"]
     done = subprocess.run([sys.executable, *words], cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert re.search(r"\d s\b", done.stdout)

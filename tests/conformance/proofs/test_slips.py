@@ -13,6 +13,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.models import catalogue
 from tests.conformance.proofs.test_custom import HEAD, LOCK
+from tests.sampling import sample
 
 START = HEAD + 'f = s.function("f", Node, to=Node)\n' + LOCK
 INVARIANT = "@s.invariant\ndef p(n: Node):\n"
@@ -121,7 +122,7 @@ def copy_shipped(folder, name):
     return "".join(f"import {name}_{part}\n" for part in parts) + f"from {name}_state import {name}\n"
 
 
-@pytest.mark.parametrize("name", catalogue.NAMES)
+@pytest.mark.parametrize("name", sample(catalogue.NAMES, {"election", "job", "mvcc", "nodes", "scheduling"}))
 def test_a_copy_of_a_shipped_specification_has_no_slip(tmp_path, name):
     copy, original = load(tmp_path, copy_shipped(tmp_path, name)), catalogue.load(name)
     assert copy is not original

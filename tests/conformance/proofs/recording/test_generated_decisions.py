@@ -138,15 +138,15 @@ def compare(folder, seeds, carelessness):
     return outcomes
 
 
-@pytest.mark.parametrize("count", [pytest.param(300, marks=pytest.mark.long), pytest.param(3000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("count", [pytest.param(120, marks=pytest.mark.long), pytest.param(3000, marks=pytest.mark.slow)])
 def test_a_careless_decision_agrees_or_is_refused(tmp_path, count):
     outcomes = compare(tmp_path, range(count), 0.2)
     assert min(outcomes["agreed"], outcomes["refused"]) > count / 5
 
 
-@pytest.mark.long
-def test_a_careful_decision_agrees(tmp_path):
-    assert compare(tmp_path, range(100), 0) == {"agreed": 100}
+@pytest.mark.parametrize("count", [pytest.param(40, marks=pytest.mark.long), pytest.param(100, marks=pytest.mark.slow)])
+def test_a_careful_decision_agrees(tmp_path, count):
+    assert compare(tmp_path, range(count), 0) == {"agreed": count}
 
 
 def test_the_oracle_finds_wrong_recordings_without_the_rules():

@@ -199,7 +199,7 @@ def test_both_give_the_same_answers(seed):
 
 
 @pytest.mark.parametrize(("rival", "may_loop"), [({"polls": True}, True), ({"no_retry_after": "success"}, False)])
-@pytest.mark.parametrize("parents", [1, 2])
+@pytest.mark.parametrize("parents", [1, pytest.param(2, marks=pytest.mark.slow)])
 def test_only_a_timer_keeps_a_fight_without_events_going(parents, rival, may_loop):
     decisions = [
         ("do.patch(do.get(Parent), phase='A')", rival),

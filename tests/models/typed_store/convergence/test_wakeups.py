@@ -10,6 +10,7 @@ from kubeproof.models.typed_store.convergence.proof import ConvergenceProof
 from kubeproof.models.typed_store.translation import YES
 from tests.models.typed_store.convergence.exhaustive import REMOVED, USERS, Rule, list_reconciles
 from tests.models.typed_store.convergence.test_against_exhaustive_search import PREDICATES, build_both, draw_decision
+from tests.sampling import sample
 
 pytestmark = pytest.mark.long
 
@@ -68,7 +69,7 @@ def compare(decisions, watches):
     return answers
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", sample(range(6), range(2)))
 def test_no_missed_work_is_proven_absent(seed):
     rng = random.Random(seed)
     decisions = [(draw_decision(rng, number, generates_names=False)[0], {"requeues": rng.random() < 0.5}) for number in range(3)]
