@@ -238,7 +238,8 @@ def find_entries(id_: str, entries: Sequence[Entry] = ()) -> list[Entry]:
     The id may be written as in results: SPEC.PROPERTY, SPEC.ACTION.GUARD, or PROPERTY-1a2b3c.
     """
     *scopes, name = GROUP_SUFFIX.sub("", id_).split(".")
-    found = [entry for entry in entries or manual.read_entries(mentioning=name) if name in entry.ids or id_ in entry.ids]
+    entries = entries or [*manual.read_entries(mentioning=name or id_)]  # A sentence ends with a dot, and so has no name.
+    found = [entry for entry in entries if name in entry.ids or id_ in entry.ids]
     for scope in scopes:
         found = [entry for entry in found if _is_within(entry, scope)] or found
 
