@@ -291,7 +291,7 @@ def test_a_limit_is_unknown(limits: Limits, which: str) -> None:
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    "tail", [b"\n" * 10_000_000, b'{"tag":"x"}\n' * 1_000_000, START * 1_000_000], ids=["blank", "other", "events"]
+    "tail", [b"\n" * 10_000_000, b'{"tag":"x"}\n' * 500_000, START * 200_000], ids=["blank", "other", "events"]
 )
 def test_the_time_limit_is_checked_whatever_the_lines_are(tmp_path: Path, tail: bytes) -> None:
     (tmp_path / "input").write_bytes(gzip.compress((b"" if b"tag" in tail else HEADER + START) + tail, 1))

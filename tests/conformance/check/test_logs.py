@@ -14,6 +14,7 @@ import pytest
 
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.raft.trace.samples import BAD, check_bytes, run_lines, trace_lines
+from tests.sampling import sample
 
 pytestmark = pytest.mark.fast
 
@@ -135,7 +136,7 @@ def test_a_log_of_a_bad_run(tmp_path: Path, log: Callable[[Lines], bytes]) -> No
 
 
 @pytest.mark.parametrize("log", LOGS.values(), ids=LOGS)
-@pytest.mark.parametrize("kept", [1, 2, 20, -10, -2])
+@pytest.mark.parametrize("kept", sample([1, 2, 20, -10, -2], [1, 20, -2]))
 @pytest.mark.parametrize("end", [b"", b"\n"], ids=["joined", "alone"])
 @pytest.mark.long
 def test_half_an_event_is_invalid(tmp_path: Path, log: Callable[[Lines], bytes], good: Lines, kept: int, end: bytes) -> None:

@@ -21,6 +21,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder, git  # noqa: F401 (`folder` is a fixture)
 from tests.conformance.cli.test_repositories import CHART, OVERLAYS, SINGLE, needs_helm, needs_kustomize, write
 from tests.conformance.manifests.reading.test_reading import BOTH, BUDGET
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     make,
     make_application,

@@ -33,7 +33,7 @@ from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     needs_kustomize,
 )
 from tests.recorded import EXTERNAL, skip_without
-from tests.sampling import sample
+from tests.sampling import sample_first
 
 pytestmark = [pytest.mark.long, needs_helm, needs_kustomize]
 CHART = {
@@ -107,24 +107,27 @@ STRICT = configure('files = ".", forbid = ["left_out"], no_suggestions = true', 
 
 
 @needs_oracle
-@pytest.mark.parametrize("seed", [0, *[pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2)]])
+@pytest.mark.parametrize(("seed", "count"), sample_first([(0, 1), (0, 2), (1, None), (2, None)]))
 @pytest.mark.parametrize("layout", REPOSITORIES)
-def test_no_edit_of_any_file_goes_unnoticed(layout, seed):
+def test_no_edit_of_any_file_goes_unnoticed(layout, seed, count):
     files, commands = REPOSITORIES[layout]
     generator = random.Random(f"{layout} {seed}")
     commit(files | STRICT)
-    for name in files if seed else generator.sample([*files], 2):
+    for name in generator.sample([*files], count) if count else files:
         assert is_accounted_for(name, commands, lambda file: edit_randomly(file, generator)), name
         write(files)
 
 
 @needs_oracle
 @skip_without("trials/gate-adoption")
-@pytest.mark.parametrize("kind", sample(["helm", "helmfile", "jobs", "kustomize", "remote", "unread"], quick=["remote"]))
-def test_each_file_of_an_outside_repository_is_accounted_for(kind, tmp_path, monkeypatch):
+@pytest.mark.parametrize(
+    ("kind", "most"),
+    sample_first([("remote", 1), *[(kind, None) for kind in ("helm", "helmfile", "jobs", "kustomize", "remote", "unread")]]),
+)
+def test_each_file_of_an_outside_repository_is_accounted_for(kind, most, tmp_path, monkeypatch):
     bases = sorted(EXTERNAL.glob(f"trials/gate-adoption/{kind}/*/base"))
     assert bases
-    for base in bases:
+    for base in bases[:most]:
         case = base.parent.name
         files = {str(file.relative_to(base)): file.read_text() for file in base.rglob("*") if file.is_file()}
         (tmp_path / case).mkdir()

@@ -16,14 +16,17 @@ from pathlib import Path
 import psutil
 import pytest
 
+from kubeproof.conformance.manifests.search import examination
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.ndjson import read_chunks
 from tests.commands import run
+from tests.sampling import sample_first
 
 MIB = 1 << 20
 RATIO = "unpacks to at most 500 times its size"
 BLANK = b" " * (MIB - 1) + b"\n"
 ZEROS = bytes(1_000_000)
+PACKINGS = {"zst": zstd.compress, "gz": gzip.compress, "xz": lzma.compress, "bz2": bz2.compress}
 AUDIT_LOG = Path(__file__).parents[3] / "conformance/cli/examples/ports/audit.log"
 HEADER = b'{"kubeproof":"run","version":1,"system":"raft"}\n'
 JOB = """\
@@ -44,8 +47,8 @@ def cap_resources():
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
 
 
-def run_capped(line, folder):
-    done = run(line.split(), folder, patches=[cap_resources])
+def run_capped(line, folder, *patches):
+    done = run(line.split(), folder, patches=[cap_resources, *patches])
     return done.returncode, " ".join((done.stdout + done.stderr).split())
 
 
@@ -62,9 +65,12 @@ def make_bomb(compress):
     return compress(BLANK * 8) * 512
 
 
-@pytest.mark.parametrize("compress", [gzip.compress, lzma.compress, bz2.compress, zstd.compress], ids=["gz", "xz", "bz2", "zst"])
-@pytest.mark.parametrize("command", ["check", "manifests"])
-def test_a_file_that_unpacks_to_gigabytes_is_refused(tmp_path, command, compress):
+@pytest.mark.parametrize(
+    ("command", "packing"),
+    [*[("check", name) for name in PACKINGS], *sample_first(("manifests", name) for name in PACKINGS)],
+)
+def test_a_file_that_unpacks_to_gigabytes_is_refused(tmp_path, command, packing):
+    compress = PACKINGS[packing]
     (tmp_path / "bomb").write_bytes(compress(HEADER if command == "check" else JOB.encode()) + make_bomb(compress))
     code, output = run_capped(f"{command} bomb --jobs 1", tmp_path)
     assert (code, RATIO in output) == (3, True), output
@@ -104,10 +110,10 @@ def list_bundle(files):
     return {f"server-{number}/member/wal/0.wal": wal for number in range(files)} | {"audit.log": [AUDIT_LOG.read_bytes()]}
 
 
-@pytest.mark.parametrize("compress", [gzip.compress, zstd.compress], ids=["gz", "zst"])
-def test_the_preallocated_files_of_etcd_change_no_verdict(tmp_path, compress):
+@pytest.mark.parametrize("packing", sample_first(["zst", "gz"]))
+def test_the_preallocated_files_of_etcd_change_no_verdict(tmp_path, packing):
     for name, files in ("plain", 0), ("padded", 3):
-        (tmp_path / name).write_bytes(pack_tar(compress, list_bundle(files)))
+        (tmp_path / name).write_bytes(pack_tar(PACKINGS[packing], list_bundle(files)))
     code, output = run_capped("check padded --jobs 1", tmp_path)
     assert code == run_capped("check plain --jobs 1", tmp_path)[0] != 3, output
 
@@ -126,8 +132,9 @@ def test_a_preallocated_file_is_read_to_its_end(tmp_path, name):
 
 
 @pytest.mark.parametrize("filler", [ZEROS, BLANK], ids=["zeros", "blanks"])
-def test_a_huge_log_beside_preallocated_files_is_refused(tmp_path, filler):
-    (tmp_path / "bomb").write_bytes(pack_tar(gzip.compress, list_bundle(1) | {"etcd.log": [filler] * 4000}))
+@pytest.mark.parametrize("packing", sample_first(["zst", "gz"]))
+def test_a_huge_log_beside_preallocated_files_is_refused(tmp_path, packing, filler):
+    (tmp_path / "bomb").write_bytes(pack_tar(PACKINGS[packing], list_bundle(1) | {"etcd.log": [filler] * 4000}))
     code, output = run_capped("check bomb --jobs 1", tmp_path)
     assert (code, RATIO in output) == (3, True), output
 
@@ -148,13 +155,19 @@ def test_a_dump_that_would_not_fit_into_a_runner_is_refused(tmp_path, command):
 
 
 @pytest.mark.parametrize("separator", ["\n", " "])
-def test_a_deep_configuration_of_keepalived_is_refused(tmp_path, separator):
-    (tmp_path / "keepalived.conf").write_text(separator.join(["vrrp_instance api {"] + ["a {"] * 100_000 + ["}"] * 100_001))
+@pytest.mark.parametrize("depth", sample_first([10_000, 100_000]))
+def test_a_deep_configuration_of_keepalived_is_refused(tmp_path, depth, separator):
+    (tmp_path / "keepalived.conf").write_text(separator.join(["vrrp_instance api {"] + ["a {"] * depth + ["}"] * (depth + 1)))
     code, output = run_capped("failover keepalived.conf", tmp_path)
     assert (code, "nested at most 100 levels" in output) == (3, True), output
 
 
-def test_a_job_of_two_billion_completions_gets_a_verdict(tmp_path):
+def shorten_searches():
+    examination.SHORT_EFFORT = examination.MERGED_MIN = 2000
+
+
+@pytest.mark.parametrize("patches", sample_first([[shorten_searches], []]), ids=["short", "default"])
+def test_a_job_of_two_billion_completions_gets_a_verdict(tmp_path, patches):
     (tmp_path / "job.yaml").write_text(JOB)
-    code, output = run_capped("manifests job.yaml --jobs 1", tmp_path)
+    code, output = run_capped("manifests job.yaml --jobs 1", tmp_path, *patches)
     assert (code, "Job work has more than 10,000 completions" in output) == (2, True), output

@@ -231,6 +231,7 @@ def test_a_failure_without_a_fix_says_what_to_do(screen, tmp_path):
 
 def test_a_stopped_search_has_one_next_step(screen, monkeypatch, tmp_path):
     monkeypatch.setattr("kubeproof.conformance.failover_search.result.STATES_MAX", 10)
+    monkeypatch.setattr("kubeproof.conformance.failover_search.scheduling.SECOND_DELAY_STATES", 10)
     (tmp_path / "db.yaml").write_text(STATEFUL_SET)
     text = read_text(str(tmp_path / "db.yaml"), "--search", "--memory-limit", "100000", "--jobs", "1")
     assert text.partition("HAZARD")[0].count("fix:") == 1

@@ -14,6 +14,7 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder, 
 from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.reading.test_reading import BUDGET, WEB
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application
 from tests.timing import expire_after
 

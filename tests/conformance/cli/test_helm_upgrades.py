@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.rendering.capabilities impo
 from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import needs_helm, write
-from tests.sampling import sample_first
+from tests.sampling import sample, sample_first
 
 pytestmark = [needs_helm, pytest.mark.long]
 
@@ -101,9 +101,6 @@ CASES = {
     "lookup of another name": (template(SALT % "pepper", "salt"), settings(), [3, 4], "immutable"),
 }
 QUICK = ("variable twice", "version is seen", "hook becomes ordinary", "new definition", "kept by lookup")
-each_case = pytest.mark.parametrize(
-    "case", [pytest.param(name, marks=() if name in QUICK else pytest.mark.slow) for name in CASES]
-)
 
 
 def verify_change(old, new, setting=""):
@@ -113,7 +110,7 @@ def verify_change(old, new, setting=""):
     return code, json.dumps(results)
 
 
-@each_case
+@pytest.mark.parametrize("case", sample(CASES, QUICK))
 @pytest.mark.parametrize("named", [None, pytest.param(3, marks=pytest.mark.slow)])
 def test_a_change_is_blocked_if_its_upgrade_fails(case, named):
     old, new, failing, reason = CASES[case]
@@ -136,7 +133,7 @@ def kubeconfig(tmp_path_factory):
         yield file
 
 
-@each_case
+@pytest.mark.parametrize("case", sample(CASES, ["variable twice", "kept by lookup"]))
 def test_the_real_helm_agrees(case, kubeconfig):
     old, new, failing, _ = CASES[case]
     command = ["helm", "upgrade", "--install", "web", "./web", "--create-namespace", "-n", case.replace(" ", "-")]

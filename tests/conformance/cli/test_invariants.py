@@ -19,6 +19,7 @@ from tests.conformance.cli.test_manifests_command import invoke
 from tests.conformance.cli.test_pull_requests import commit, configure, folder  # noqa: F401 (a fixture)
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make_application
 from tests.sampling import sample
 

@@ -14,6 +14,7 @@ import pytest
 from kubeproof.conformance.run.disk.unfinished import FILES_MAX, Unfinished, UnfinishedResults, hash_input
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
+from tests.commands import run
 
 ROOT = Path(__file__).parents[3]
 MARK_S = 4321.0
@@ -23,6 +24,11 @@ def started(folder: Path, *arguments: str) -> subprocess.Popen[str]:
     variables = os.environ | {"XDG_CACHE_HOME": str(folder / "cache")}
     command = [sys.executable, "-m", "kubeproof", *arguments, "--json"]
     return subprocess.Popen(command, cwd=folder, env=variables, stdout=subprocess.PIPE, text=True)
+
+
+def finish(folder: Path, *arguments: str) -> list[dict]:
+    done = run([*arguments, "--json"], folder, os.environ | {"XDG_CACHE_HOME": str(folder / "cache")})
+    return [json.loads(line) for line in done.stdout.splitlines()]
 
 
 def killed(folder: Path, *arguments: str) -> Path:
@@ -43,7 +49,7 @@ def test_a_proof_goes_on(tmp_path: Path) -> None:
     arguments = "prove", "lease", "--jobs", "1"
     kept = killed(tmp_path, *arguments)
     for has_kept in (True, False):
-        results = [json.loads(line) for line in started(tmp_path, *arguments).communicate()[0].splitlines()]
+        results = finish(tmp_path, *arguments)
         assert {result["verdict"] for result in results} == {"holds"}
         assert any(result["seconds"] >= MARK_S for result in results) is has_kept
         assert not kept.exists()
@@ -58,7 +64,7 @@ def test_verify_goes_on(tmp_path: Path) -> None:
     assert {*tmp_path.iterdir()} == files | {tmp_path / "cache"}
     shutil.copy(ROOT / "traces/bad-vote-not-stored.ndjson", tmp_path / "a.ndjson")
     (tmp_path / "pyproject.toml").write_text('[tool.kubeproof]\ncheck = ["*.ndjson"]\n')
-    changed, same, _ = [json.loads(line) for line in started(tmp_path, "verify").communicate()[0].splitlines()]
+    changed, same, _ = finish(tmp_path, "verify")
     assert (changed["verdict"], same["verdict"], same["seconds"]) == ("violated", "holds", MARK_S)
     assert not kept.exists()
 

@@ -12,6 +12,7 @@ from tests.conformance.cli.test_repositories import needs_helm, write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import SETTINGS, claim
 from tests.conformance.manifests.reading.test_changing import plain, service, web
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import (
     LIST,
     make_application,

@@ -340,17 +340,22 @@ def test_argo_cd_must_be_able_to_sync(files, text):
 
 @pytest.mark.parametrize(
     "refused",
-    [{"argo/project.yaml": make_project(sourceRepos=[])}, LARGE, {"argo/web.yaml": make_shop("other")}],
+    [
+        {"argo/project.yaml": make_project(sourceRepos=[])},
+        LARGE,
+        pytest.param({"argo/web.yaml": make_shop("other")}, marks=pytest.mark.slow),
+    ],
     ids=["project", "size", "namespace"],
 )
 def test_a_refusal_is_accepted_only_by_name_and_hides_no_violation(refused):
     def verify_accepting(name):
         entry = f'\naccept = [{{ property = "left_out", object = "application/{name}", reason = "known" }}]'
-        write({"kubeproof.toml": configure()["kubeproof.toml"] + entry})
+        write({"kubeproof.toml": settings["kubeproof.toml"] + entry})
         return [verdict for name, verdict in verify().items() if name.startswith("Application")]
 
     owners = {"argo/web.yaml": make_shop(), "argo/project.yaml": make_project(), "argo/shop.yaml": make("Namespace", "shop")}
-    commit(owners | {"web/web.yaml": BOTH})
+    settings = configure('files = ".", no_suggestions = true')
+    commit(owners | settings | {"web/web.yaml": BOTH})
     write(refused)
     assert verify_accepting("*") == verify_accepting("other") == ["violated" if refused is LARGE else "unknown"]
     assert verify_accepting("web") == ["holds"]

@@ -171,10 +171,11 @@ def test_recorded_responses_are_compared_with_their_own_release(results, version
 
 
 def test_a_simulation_replays_in_its_release(results):
-    [result] = results("simulate cluster --masters 1 --nodes 2 --faults restart --release 1.34 --out run.ndjson")
+    [result] = results("simulate cluster --masters 1 --nodes 1 --faults restart --release 1.34 --out run.ndjson")
     [replayed] = results("replay run.ndjson")
     assert [(each["verdict"], each["release"]) for each in (result, replayed)] == [("holds", "1.34")] * 2
-    assert "terminatingReplicas" not in Path("run.ndjson").read_text()
+    trace = Path("run.ndjson").read_text()
+    assert ("availableReplicas" in trace, "terminatingReplicas" in trace) == (True, False)
 
 
 def test_a_served_run_is_checked_in_its_release(results):

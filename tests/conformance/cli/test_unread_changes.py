@@ -8,6 +8,7 @@ from tests.conformance.cli.test_pull_requests import commit, configure, folder  
 from tests.conformance.cli.test_repositories import write
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.reading.test_reading import WEB
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 from tests.conformance.systems.kubernetes.inputs.gitops.test_gitops import make
 
 RULE = """

@@ -34,7 +34,15 @@ def read(result):
     return " ".join(result.text.split())
 
 
-@pytest.mark.parametrize(("objects", "workload"), [([CRON_JOB], "run"), ([], "cronjob")], ids=["own", "built-in"])
+@pytest.mark.parametrize(
+    ("objects", "workload"),
+    [
+        pytest.param([make_workload("Job", "sum", completions=1)], "run", id="own Job"),
+        pytest.param([CRON_JOB], "run", id="own CronJob", marks=pytest.mark.slow),
+        pytest.param([], "job", id="built-in Job"),
+        pytest.param([], "cronjob", id="built-in CronJob", marks=pytest.mark.slow),
+    ],
+)
 def test_a_forbidden_hazard_that_needs_a_second_delay_passes_only_if_the_user_has_chosen_one(objects, workload):
     options = {"workload": workload, "fault": "pause", "deletions": 0, "forbid": "miscounted_job"}
     found = explore(*objects, **options)
@@ -71,7 +79,7 @@ def test_a_second_delay_that_is_too_large_leaves_only_the_forbidden_hazard_unkno
 def test_the_job_of_a_cron_job_loses_a_pod_like_any_other():
     of_job = explore(make_workload("Job", "sum"), fault="pause", delays=1).hazards
     assert "miscounted_job" in of_job
-    assert {*of_job} <= {*explore(CRON_JOB, fault="pause", delays=1).hazards}
+    assert {*of_job} <= {*explore(CRON_JOB, workload="deletion", fault="pause", delays=1).hazards}
 
 
 def test_a_forbidden_hazard_says_that_it_fails_the_check_and_is_counted_apart():

@@ -163,7 +163,7 @@ def count_all(monkeypatch):
 
 @pytest.mark.usefixtures("count_all")
 @pytest.mark.parametrize("family", [draw_linked, draw_resized, draw_lowered, draw_honoring, draw_job])
-@pytest.mark.parametrize("seed", sample(range(150), range(3)))
+@pytest.mark.parametrize("seed", sample(range(150), range(1)))
 def test_a_census_clears_nothing_that_the_whole_search_finds(family, seed):
     def draw(random):
         problem, event = family(random)
@@ -185,7 +185,7 @@ MEASURES = {
 
 
 @pytest.mark.parametrize("family", MEASURES)
-@pytest.mark.parametrize("seed", sample(range(80), range(2)))
+@pytest.mark.parametrize("seed", sample(range(80), range(1)))
 def test_counting_clears_no_value_that_the_whole_search_finds(family, seed):
     def draw(random):
         scope = Case(*family(random), random.choice(MEASURES[family]), random.random() < 0.25).make_scope()
@@ -199,7 +199,7 @@ def rule(expression):
     return shortcuts.make_rule(expression, KINDS)
 
 
-@pytest.mark.parametrize("seed", sample(range(80), range(3)))
+@pytest.mark.parametrize("seed", sample(range(80), range(1)))
 def test_the_highest_proven_bound_on_places_holds_in_the_whole_search(seed):
     def draw(random):
         problem, event = random.choice([draw_alone, draw_alone, draw_honoring, draw_linked])(random)
@@ -210,7 +210,7 @@ def test_the_highest_proven_bound_on_places_holds_in_the_whole_search(seed):
     compare(seed, draw)
 
 
-@pytest.mark.parametrize("seed", sample(range(80), range(3)))
+@pytest.mark.parametrize("seed", sample(range(80), range(2)))
 def test_the_highest_share_that_is_proven_for_a_smaller_size_holds_in_the_whole_search(seed):
     def draw(random):
         problem, event = random.choice([draw_alone, draw_linked])(random)

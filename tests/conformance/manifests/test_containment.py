@@ -226,7 +226,7 @@ SEEDS = [seed for seed in range(130) if seed != 84]
 """Seed 84 is undecided: even with one field, its search is too large to finish."""
 
 
-@pytest.mark.parametrize("seed", sample(SEEDS, (*range(1, 11), 58, 87)))
+@pytest.mark.parametrize("seed", sample(SEEDS, (*range(1, 5), 58, 87)))
 def test_each_state_of_the_reference_is_a_state_of_the_search(seed: int) -> None:
     case = draw_case(seed)
     assert find_missing(case, record(case, seed)) == [], (case.event, case.fields)

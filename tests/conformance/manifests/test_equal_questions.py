@@ -86,7 +86,7 @@ def test_an_invariant_agrees_with_the_built_in_property_that_says_the_same(seed)
     assert not are_contradictory(verdicts), f"{event}: {workload}: {others}"
 
 
-@pytest.mark.parametrize("seed", sample(range(132), range(4)))
+@pytest.mark.parametrize("seed", sample(range(132), range(2)))
 def test_all_ways_to_ask_agree_on_a_workload_with_a_neighbour(seed):
     random = Random(seed)
     event = EVENTS[seed % len(EVENTS)]

@@ -24,7 +24,7 @@ from tests.conformance.outages.clusters import (
     tolerate,
     write,
 )
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 from tests.timing import expire_after
 
 WEB = "Deployment web"
@@ -130,8 +130,13 @@ def test_the_fix_that_restores_the_quorum_comes_first(tmp_path):
     assert "close dead connections" in others[0]
 
 
-@pytest.mark.parametrize("containers", ["containers", "initContainers"])
-@pytest.mark.parametrize("hook", ["preStop", "postStart"])
+@pytest.mark.parametrize(
+    ("containers", "hook"),
+    [
+        *sample_first([("containers", "preStop"), ("containers", "postStart")]),
+        *sample_first([("initContainers", "postStart"), ("initContainers", "preStop")]),
+    ],
+)
 def test_a_hook_that_sleeps_changes_no_verdict_with_fencing(tmp_path, containers, hook):
     workload = make_workload(affinity=ANTI_AFFINITY)
     keys = {"zones": make_zones(3), "failures": ["worker"], "fencing": "1m"}

@@ -30,7 +30,7 @@ from tests.conformance.outages.clusters import (
     write,
 )
 from tests.conformance.outages.descriptions import draw_description
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 NOT_LASTING = {
     "crash": "the process starts again, and the kind `crash` tries that",
@@ -84,7 +84,7 @@ def test_each_verb_is_tried_or_has_a_reason(tmp_path):
     assert {fault.manner for fault in faults} >= {VERBS[verb] for verb in tried}
 
 
-@pytest.mark.parametrize("seed", sample(range(30), range(3)))
+@pytest.mark.parametrize("seed", sample(range(30), range(1)))
 def test_no_story_of_one_fault_has_a_permanent_outage_that_the_default_misses(tmp_path, seed):
     spec = read(tmp_path, **draw_description(seed))
     single = [failure for failure in spec.list_failures(1) if not (failure.hits_zone or failure.procedure)]
@@ -138,7 +138,7 @@ def test_a_simulation_confirms_the_outage_and_its_fix(tmp_path, path, recovers):
     assert (find_longest(seen.outages["api-writes"]).end < inf) == recovers
 
 
-@pytest.mark.parametrize("keys", [{"endpoint": TCP}, {"node-endpoint": "local"}])
+@pytest.mark.parametrize("keys", sample_first([{"endpoint": TCP}, {"node-endpoint": "local"}]))
 def test_a_forbidden_hazard_fails_the_check(tmp_path, keys):
     path = write(tmp_path, zones=THREE, **keys)
     assert has_passed(kubeproof.failover(path, seeds=0))

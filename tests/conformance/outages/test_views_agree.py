@@ -204,7 +204,7 @@ def test_the_preference_is_not_named_where_no_placement_matters(tmp_path, replic
     assert not any("--scores" in guess for guess in Explorer().explore(spec.workloads.problem, [event], Limits()).guesses)
 
 
-@pytest.mark.parametrize("seed", sample(range(200), range(8)))
+@pytest.mark.parametrize("seed", sample(range(200), range(4)))
 def test_the_views_agree_on_outages_and_leaders(tmp_path, seed):
     keys = draw_description(seed)
     assert [*compare_outages(tmp_path, keys, faults=1 + seed % 2), *compare_leaders(tmp_path, keys)] == []

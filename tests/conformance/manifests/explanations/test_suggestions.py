@@ -68,15 +68,22 @@ def violations(results: list[Json]) -> set[tuple[str, str, str]]:
     return {(result["event"], each["property"], each["object"]) for result in results for each in result["violations"]}
 
 
-@pytest.mark.parametrize("name", CASES)
-def test_the_first_patch_removes_its_violation_and_adds_none(name: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("name", "has_all_events"),
+    [
+        *[(name, False) for name in CASES],
+        *[pytest.param(name, True, marks=() if name == "recreate" else pytest.mark.slow) for name in CASES],
+    ],
+)
+def test_the_first_patch_removes_its_violation_and_adds_none(name: str, has_all_events: bool, tmp_path: Path) -> None:
     objects, options, expected = CASES[name]
     [result] = explored(tmp_path, objects, *options)
     violation = result["violations"][0]
     best = next(each for each in violation["suggestions"] if each["patch"])
     assert expected in best["what"]
-    before = violations(explored(tmp_path, objects, *options[2:], "--no-suggestions"))
-    after = violations(explored(tmp_path, patched(objects, best["patch"]), *options[2:], "--no-suggestions"))
+    again = [*(options[2:] if has_all_events else options), "--no-suggestions"]
+    before = violations(explored(tmp_path, objects, *again) if has_all_events else [result])
+    after = violations(explored(tmp_path, patched(objects, best["patch"]), *again))
     assert after <= before - {(result["event"], violation["property"], violation["object"])}
 
 

@@ -1,5 +1,7 @@
 """Built-in properties and invariants agree on what a Job, or a pod with a higher priority, does to another workload."""
 
+from itertools import product
+
 import pytest
 import yaml
 
@@ -12,6 +14,7 @@ from tests.commands import run
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.test_alarms import make_job
 from tests.conformance.manifests.test_simplifications import MAIN, decide
+from tests.sampling import sample
 
 pytestmark = pytest.mark.long
 HIGH = {"priorityClassName": "high"}
@@ -92,11 +95,14 @@ def test_a_running_job_leaves_the_drain_of_many_pods_decided():
     assert explore(problem, ["drain"], effort=FIRST_EFFORT).outcomes[0].properties["budget_kept"] == "holds"
 
 
-@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet"])
-@pytest.mark.parametrize("scores", ["even", "any"])
-@pytest.mark.parametrize("limit", [{"minAvailable": 1}, {"minAvailable": 2}, {"maxUnavailable": 1}])
-def test_counting_agrees_with_the_search_of_a_running_job(kind, scores, limit):
-    objects = (*b.nodes(2, 2), b.workload("web", 3, kind), make_job(), b.service("web"), b.budget("web", **limit))
+LIMITS = {"one stays": {"minAvailable": 1}, "two stay": {"minAvailable": 2}, "one goes": {"maxUnavailable": 1}}
+QUICK = [("Deployment", "even", "one stays"), ("Deployment", "any", "one goes"), ("StatefulSet", "even", "two stay")]
+
+
+@pytest.mark.parametrize("case", sample(product(["Deployment", "StatefulSet"], ["even", "any"], LIMITS), QUICK), ids="-".join)
+def test_counting_agrees_with_the_search_of_a_running_job(case):
+    kind, scores, limit = case
+    objects = (*b.nodes(2, 2), b.workload("web", 3, kind), make_job(), b.service("web"), b.budget("web", **LIMITS[limit]))
     problem = Problem(objects, scores=scores)
     counted, searched = [explore(problem, ["drain"], reductions=each).outcomes[0] for each in (ALL, ALL._replace(sharing=False))]
     assert counted.properties == searched.properties

@@ -22,7 +22,7 @@ from kubeproof.impl.controllers.rollout import DESIRED, Rollout, size
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.search import test_shortcuts as shortcuts
 from tests.conformance.manifests.search.test_reductions import findings
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 pytestmark = pytest.mark.long
 
@@ -65,7 +65,7 @@ def draw_corrected(seed):
 
 
 @pytest.mark.parametrize("draw", [draw_scaled, draw_written, draw_corrected])
-@pytest.mark.parametrize("seed", sample(range(18), range(1, 3)))
+@pytest.mark.parametrize("seed", sample(range(18), [1]))
 def test_the_fewest_ready_pods_at_each_size_are_those_of_the_whole_search(seed, draw, monkeypatch):
     monkeypatch.setattr(shortcuts, "STATES_MAX", 50_000)
     scope = shortcuts.Case(*draw(seed), "readyPods.size()").make_scope()
@@ -122,9 +122,10 @@ def test_each_sync_is_that_of_the_reference_controller(seed):
 
 
 @pytest.mark.parametrize(("strategy", "verdict"), [((1, 0), "violated"), (("25%", "25%"), "holds")])
-def test_a_scale_down_during_a_rollout_can_take_all_pods(strategy, verdict):
+@pytest.mark.parametrize("options", sample_first([{"effort": 20_000}, {}]), ids=["short", "default"])
+def test_a_scale_down_during_a_rollout_can_take_all_pods(strategy, verdict, options):
     problem = Problem(autoscaled(2, 16, strategy), invariants=(rule("readyPods.size() >= 1"),))
-    properties = shortcuts.decide(problem, EVENT).properties
+    properties = shortcuts.decide(problem, EVENT, **options).properties
     assert (properties["rule"], properties["available"]) == (verdict, verdict)
 
 

@@ -57,7 +57,7 @@ def test_the_chosen_sizes_find_what_all_sizes_do(seed):
     ],
 )
 def test_an_invariant_is_decided_for_the_whole_range(expression, event, sizes):
-    [outcome] = explore(replace(web(3, 12), invariants=(rule(expression),)), [event]).outcomes
+    [outcome] = explore(replace(web(3, 12), invariants=(rule(expression),)), [event], effort=20_000).outcomes
     assert outcome.properties["rule"] == ("violated" if sizes else "holds")
     assert [size for example in outcome.counterexamples[:1] for _, size in example.sizes] == sizes
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import kubeproof
+from tests.conformance.manifests.unadvised import skip_suggestions  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.long
 

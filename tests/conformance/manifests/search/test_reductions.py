@@ -6,6 +6,7 @@ import pytest
 
 from kubeproof.conformance.manifests.model.properties import OF_CONVERGED_STATES
 from kubeproof.conformance.manifests.model.world.traits import ALL, Reductions
+from kubeproof.conformance.manifests.outcomes import Outcome
 from kubeproof.conformance.manifests.planning.exploration import explore
 from kubeproof.conformance.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -39,8 +40,16 @@ def random_problem(random: Random) -> Problem:
 
 
 def findings(problem: Problem, event: str, reductions: Reductions, omitted=()) -> object:
-    """The verdicts and what fails, or None if the search is too large."""
+    return summarize(search(problem, event, reductions), omitted)
+
+
+def search(problem: Problem, event: str, reductions: Reductions) -> Outcome:
     (outcome,) = explore(problem, [event], reductions=reductions, effort=100_000).outcomes
+    return outcome
+
+
+def summarize(outcome: Outcome, omitted=()) -> object:
+    """The verdicts and what fails, or None if the search is too large."""
     failures = {(each.violation.property, each.subject) for each in outcome.counterexamples}
     verdicts = {name: verdict for name, verdict in outcome.properties.items() if name not in omitted}
     return None if "unknown" in verdicts.values() else (verdicts, {each for each in failures if each[0] not in omitted})
@@ -88,18 +97,18 @@ def share_a_service(objects: list[Json]) -> list[Json]:
     return [*objects, b.namespaced("Service", "ring", selector={"ring": "member"})]
 
 
-@pytest.mark.parametrize("seed", sample(range(80), (0, 1, 2, 20)))
+@pytest.mark.parametrize("seed", sample(range(80), (0, 20)))
 def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
-    random, expected = Random(seed), None
-    while expected is None:
+    random, joint = Random(seed), None
+    while joint is None or summarize(joint) is None:
         workloads = [*random_workload(random, "a", random.choice([1, 2])), *random_workload(random, "b", 1)]
         nodes = b.nodes(random.choice([2, 3]), 2, random.choice([4, 16]))
         problem = Problem((*nodes, b.priority_class("high", 9), *share_a_service(workloads)))
         event = random.choice(EVENTS[1:])
-        expected = findings(problem, event, NONE)
-    [outcome] = explore(problem, [event], reductions=ALL, effort=100_000).outcomes
+        joint = search(problem, event, NONE)
+    outcome = search(problem, event, ALL)
     unchecked = [name for name in OF_CONVERGED_STATES if outcome.is_blocked and outcome.properties.get(name) == "holds"]
-    assert findings(problem, event, ALL, unchecked) == (findings(problem, event, NONE, unchecked) if unchecked else expected)
+    assert summarize(outcome, unchecked) == summarize(joint, unchecked)
 
 
 @pytest.mark.parametrize(("zone", "verdict"), [("z0", "violated"), ("z1", "holds")])

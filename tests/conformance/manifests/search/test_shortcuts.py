@@ -181,8 +181,8 @@ def find_small(seed: int, draw: Callable[[Random], Case], applies: Callable[[Cas
             continue
 
 
-def decide(problem: Problem, event: str) -> Outcome:
-    (outcome,) = explore(problem, [event]).outcomes
+def decide(problem: Problem, event: str, **options) -> Outcome:
+    (outcome,) = explore(problem, [event], **options).outcomes
     for each in outcome.counterexamples[-2:]:
         keys = [step.key for step in each.steps]
         assert walk(problem, event, each.group, keys, each.violation.property, each.subject, detail=each.detail)

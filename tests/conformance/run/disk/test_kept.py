@@ -16,6 +16,7 @@ from kubeproof.conformance.run.disk.kept import Entry
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.commands import run
+from tests.sampling import sample
 
 EXAMPLES = unfinished.PACKAGE / "conformance/cli/examples"
 SEARCH = ["explore", "failover", "--jobs", "1"]
@@ -82,16 +83,18 @@ def edit(old, new):
     Path("chart.yaml").write_text(text.replace(old, new))
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=pytest.mark.slow if name == "scenario" else pytest.mark.long) for name in COMMANDS]
-)
+REPEATED = COMMANDS | {"one activity": [*COMMANDS["files"], "workload=creation", "delays=1"]}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", sample(REPEATED, ["table", "one activity", "manifests"]))
 def test_a_second_run_with_a_new_tag_searches_nothing(name):
-    first = read_results(COMMANDS[name])
+    first = read_results(REPEATED[name])
     edit("shop:1.0", "shop:1.1")
-    second = read_results(COMMANDS[name])
+    second = read_results(REPEATED[name])
     assert (any(are_kept(first)), all(are_kept(second))) == (False, True)
     assert normalize(second) == normalize(first).replace("shop:1.0", "shop:1.1")  # The steps name the present image.
-    assert name == "table" or re.search(r"cached result of [\d-]+ [\d:]+ UTC", run(COMMANDS[name]).stdout)
+    assert name == "table" or re.search(r"cached result of [\d-]+ [\d:]+ UTC", run(REPEATED[name]).stdout)
 
 
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.slow if seed else pytest.mark.long) for seed in range(16)])
@@ -135,7 +138,7 @@ def stop_early():
 
 
 def test_a_size_that_is_too_large_is_not_tried_again():
-    arguments = [*SEARCH, "chart.yaml", "--set", "fault=pause", "workload=creation"]
+    arguments = [*SEARCH, "chart.yaml", "--no-suggestions", "--set", "fault=pause", "workload=creation", "delays=1"]
     first, second = [read_results(arguments, patches=[stop_early]) for _ in range(2)]
     assert "was too large" in json.dumps(first)
     assert (are_kept(second), normalize(second)) == ([True], normalize(first))
@@ -143,12 +146,16 @@ def test_a_size_that_is_too_large_is_not_tried_again():
 
 def test_a_change_of_any_source_file_is_a_miss(tmp_path, monkeypatch):
     package = tmp_path / "package"
-    for part in kept.SEARCHING_PARTS:
-        shutil.copytree(unfinished.PACKAGE / part, package / part, ignore=shutil.ignore_patterns("__pycache__"))
+    paths = [path for part in kept.SEARCHING_PARTS for path in (unfinished.PACKAGE / part).rglob("*")]
+    sources = sorted(path for path in paths if path.is_file() and "__pycache__" not in path.parts)
+    copies = {source: package / source.relative_to(unfinished.PACKAGE) for source in Random(1).sample(sources, 10)}
+    for source, copy in copies.items():
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(source, copy)
     monkeypatch.setattr(unfinished, "PACKAGE", package)
     monkeypatch.setattr(kept, "hash_program", unfinished.hash_program.__wrapped__)
     entry = Entry("search", int)
-    for path in Random(1).sample(sorted(filter(Path.is_file, package.rglob("*"))), 3):
+    for path in copies.values():
         entry.keep(1)
         assert entry.recall().value == 1
         path.write_bytes(path.read_bytes() + b"\n")
