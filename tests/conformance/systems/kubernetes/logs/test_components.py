@@ -279,7 +279,7 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
 def test_a_write_counts_although_another_request_has_returned_its_version():
     """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""
     folder = GIVEN.parents[1] / "kubernetes" / "kcm_zombie"
-    told = check_file(str(folder), None, Limits()).details["incident"]["sentences"]
+    told = check_file(str(folder), None, Limits(), custom_controllers=["all"]).details["incident"]["sentences"]
     assert any(each["what"].endswith("(100 such writes)") for each in told)
 
 

@@ -13,6 +13,7 @@ from kubeproof.impl.client.times import micro_timestamp
 from tests.conformance.systems.kubernetes.logs.mutated_writes import check_log, is_controller_write
 from tests.conformance.systems.kubernetes.logs.test_explanations import plant_image, record, select
 from tests.recorded import TESTDATA
+from tests.sampling import sample_pairs
 
 RELEASED = Path(__file__).parents[1] / "write_validation" / "released"
 NAMES = sorted(path.name.removesuffix(".log.gz") for path in RELEASED.iterdir())
@@ -107,11 +108,13 @@ def test_no_random_part_is_violated(name, seed):
         assert result.verdict in ("holds", "unknown"), result.message
 
 
-@pytest.mark.parametrize("routine", ROUTINE)
-@pytest.mark.parametrize(("verb", "resource"), [("create", "replicasets"), ("update", "replicasets"), ("patch", "deployments")])
-def test_a_cut_may_separate_an_owner_from_what_it_has_caused(verb, resource, routine):
+CAUSES = "create replicasets", "update replicasets", "patch deployments"
+
+
+@pytest.mark.parametrize(("cause", "routine"), sample_pairs(CAUSES, ROUTINE))
+def test_a_cut_may_separate_an_owner_from_what_it_has_caused(cause, routine):
     events = keep_accepted_writes(record())
-    before, after = cut_before_delayed(events, select(events, verb, resource)[0], 0.1)
+    before, after = cut_before_delayed(events, select(events, *cause.split())[0], 0.1)
     for result in check(before, routine=routine), check_log(after, is_eks=False, snapshot=None):
         assert result.verdict in ("holds", "unknown"), result.message
 

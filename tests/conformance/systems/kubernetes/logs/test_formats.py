@@ -142,10 +142,13 @@ def table() -> dict[str, dict[str, str]]:
 
 @pytest.mark.parametrize("run", sample(table(), table().keys() - {"restore_bump", "kcm_zombie"}))
 def test_recorded_clusters(run: str) -> None:
-    result = check_file(str(GIVEN / run), None, Limits())
-    violated = [name for name, verdict in result.details["properties"].items() if verdict == "violated"]
+    def list_violated(**options: Any) -> list[str]:
+        result = check_file(str(GIVEN / run), None, Limits(), **options)
+        return [name for name, verdict in result.details["properties"].items() if verdict == "violated"]
+
     expected = [name for name, verdict in table()[run].items() if verdict == "reject"]
-    if run.startswith("edited"):  # an edited line may also break other properties
-        assert violated[:1] == expected
+    if run.startswith("edited") and expected:
+        # An edited line may also break later properties, so the costly comparison with the reference would prove nothing.
+        assert list_violated(custom_controllers=["all"])[:1] == expected
     else:
-        assert sorted(violated) == sorted(expected)
+        assert sorted(list_violated()) == sorted(expected)

@@ -29,7 +29,7 @@ from tests.conformance.systems.kubernetes.logs.decided import decide_recordings
 from tests.conformance.systems.kubernetes.logs.shippers import CLOUDS, LOSSES, MASKS, drop, get_resource, get_user
 from tests.conformance.systems.kubernetes.logs.test_explanations import select
 from tests.conformance.systems.kubernetes.logs.test_snapshots import as_transcript, take_snapshot
-from tests.sampling import sample
+from tests.sampling import sample, sample_pairs
 
 FILTERS = CLOUDS | MASKS | LOSSES | {"no cleaner": lambda events: drop(lambda event: get_user(event) == "cleaner", events)}
 
@@ -135,11 +135,11 @@ def test_less_input_makes_no_right_log_violated(name, seed):
 
 
 @pytest.mark.parametrize("seed", sample(range(2), quick=[0]))
-@pytest.mark.parametrize("name", [*CLOUDS, "redacted variables"])
-def test_more_input_makes_no_right_log_worse(name, seed):
+@pytest.mark.parametrize(("name", "supplement"), sample_pairs([*CLOUDS, "redacted variables"], range(4)))
+def test_more_input_makes_no_right_log_worse(name, supplement, seed):
     events, snapshots = json.loads(record_text())
     log = FILTERS[name](cut(events, seed))
-    for others in [], *[[supplement] for supplement in list_supplements(events, snapshots)]:
+    for others in [], [list_supplements(events, snapshots)[supplement]]:
         result = check(log, *others)
         assert result.verdict == "holds", describe(result)
 

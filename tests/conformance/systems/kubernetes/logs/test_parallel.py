@@ -53,8 +53,8 @@ def adopted(monkeypatch):
     return counts
 
 
-def check_both_ways(path):
-    one, several = [replace(check_file(str(path), None, Limits(), jobs=jobs), seconds=0) for jobs in (1, 3)]
+def check_both_ways(path, workers=2):
+    one, several = [replace(check_file(str(path), None, Limits(), jobs=jobs), seconds=0) for jobs in (1, workers)]
     assert several == one
     return one
 
@@ -80,7 +80,8 @@ FORMS = {
 
 
 @pytest.mark.parametrize("data", FORMS.values(), ids=FORMS)
-def test_each_form_of_a_log(tmp_path, adopted, data):
+def test_each_form_of_a_log(tmp_path, adopted, monkeypatch, data):
+    monkeypatch.setattr(check, "FEW_EVENTS", 2 * len(EVENTS))  # The process that shares the checking sees no form.
     assert check_both_ways(save(tmp_path, data)).property == "one_active_leader"
     assert sum(adopted) > len(EVENTS) / 3
 
@@ -198,4 +199,4 @@ def test_real_logs(tmp_path, adopted, monkeypatch, run):
     for number, path in enumerate(sorted(Path(TESTDATA, "kubernetes", run).glob("audit-*.gz"))):
         data = path.read_bytes()
         (tmp_path / path.name).write_bytes(data if number else gzip.decompress(data))
-    assert check_both_ways(tmp_path).details["events"] < 2 * sum(adopted)
+    assert check_both_ways(tmp_path, workers=3).details["events"] < 2 * sum(adopted)

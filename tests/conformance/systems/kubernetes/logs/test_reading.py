@@ -24,6 +24,7 @@ from tests.conformance.systems.kubernetes.logs.test_components import (
     zap,
 )
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND
+from tests.sampling import sample_pairs
 from tests.timing import expire_after
 
 BEGIN = datetime(2025, 12, 22, 18, 30, tzinfo=UTC)
@@ -75,11 +76,9 @@ LOGGERS = {
     "logfmt": lambda time, line: 'level=info msg="{}" lock={} ts={}'.format(*split_lock(line), iso(time)),
     "slog as JSON": lambda time, line: json.dumps({"time": iso(time), "level": "INFO", "message": line}),
 }
-COMMON = ("klog", "klog as JSON")
 
 
-@pytest.mark.parametrize("collector", COLLECTORS)
-@pytest.mark.parametrize("logger", [pytest.param(name, marks=() if name in COMMON else pytest.mark.slow) for name in LOGGERS])
+@pytest.mark.parametrize(("collector", "logger"), sample_pairs(COLLECTORS, LOGGERS))
 def test_two_leaders_are_found_in_every_form(tmp_path, collector, logger):
     result = check(tmp_path, {"all": COLLECTORS[collector](rows(handover(), LOGGERS[logger]))})
     assert re.match(TWO_LEADERS, result.message)

@@ -27,8 +27,14 @@ def audit_logs(servers=SERVERS):
     return read(*[f"audit-{server}" for server in servers])
 
 
-def check(files, jobs=1):
-    return decide_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
+def check(files, jobs=1, custom=()):
+    recordings = [Recording(name, iter([text])) for name, text in files.items()]
+    return decide_recordings(recordings, Limits(), jobs=jobs, custom_controllers=custom)
+
+
+def check_rules(files, jobs=1):
+    """Check the files without the costly comparison of each write with the reference."""
+    return check(files, jobs, custom=["all"])
 
 
 def without_surge(files):
@@ -40,9 +46,11 @@ def cut(text, begin, end):
     return b"".join(lines[int(begin * len(lines)) : int(end * len(lines))])
 
 
-@pytest.mark.parametrize("watches", [(), ("watch-a1",)])
-def test_the_real_components_keep_the_rules(watches):
-    found = check(audit_logs() | read(*watches))
+@pytest.mark.parametrize(
+    ("watches", "judge"), [((), check_rules), (("watch-a1",), check), pytest.param((), check, marks=pytest.mark.slow)]
+)
+def test_the_real_components_keep_the_rules(watches, judge):
+    found = judge(audit_logs() | read(*watches))
     assert found.violations == []
     assert sum(verdict is Verdict.HOLDS for id_, verdict in found.properties.items() if id_ in RULES) >= 20
 
@@ -51,7 +59,7 @@ def test_the_real_components_keep_the_rules(watches):
 def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.check.FEW_EVENTS", 0)
     files = without_surge(audit_logs())
-    violation = check(files, jobs).violations[0]
+    violation = check_rules(files, jobs).violations[0]
     write = violation.evidence[0]
     event = json.loads(files[write.file].splitlines()[write.line - 1])
     assert (violation.property, event["objectRef"]["resource"]) == ("surge_is_kept", "replicasets")
@@ -61,7 +69,7 @@ def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
 
 @pytest.mark.parametrize("servers", sample([*combinations(SERVERS, 1), *combinations(SERVERS, 2)], [tuple(SERVERS)[:2]]))
 def test_without_the_log_of_a_server_no_rule_holds_or_is_violated(servers):
-    verdicts = check(audit_logs(servers)).properties
+    verdicts = check_rules(audit_logs(servers)).properties
     assert {verdicts[id_] for id_ in RULES & verdicts.keys()} <= {Verdict.UNKNOWN}
 
 

@@ -21,10 +21,11 @@ from tools.incidents.truth import Fact
 OLDEST = ("etcd-3.1-0", "etcd-3.1-1", "etcd-3.1-2")
 NEWEST = ("etcd-3.7-3", "etcd-3.7-4", "etcd-3.7-5")
 SEEDS = [
-    *(pytest.param(name, range(16), marks=pytest.mark.long, id=f"{name}-few") for name in OLDEST + NEWEST),
-    *(pytest.param(name, range(16, 100), marks=pytest.mark.slow, id=f"{name}-many") for name in OLDEST + NEWEST),
-    *(pytest.param(name, range(4), marks=pytest.mark.long, id=f"{name}-few") for name in ROWS),
-    *(pytest.param(name, range(4, 24), marks=pytest.mark.slow, id=f"{name}-many") for name in ROWS),
+    *(pytest.param(name, range(4), marks=pytest.mark.long, id=f"{name}-few") for name in OLDEST + NEWEST),
+    *(pytest.param(name, range(4, 100), marks=pytest.mark.slow, id=f"{name}-many") for name in OLDEST + NEWEST),
+    # The rows take the four kinds of excerpt in turn.
+    *(pytest.param(name, [number % 4], marks=pytest.mark.long, id=f"{name}-few") for number, name in enumerate(ROWS)),
+    *(pytest.param(name, range(24), marks=pytest.mark.slow, id=f"{name}-many") for name in ROWS),
     pytest.param("etcd-3.7-4", [34, 98, 99], marks=pytest.mark.long, id="parts-without-an-id"),
     pytest.param("etcd-3.1-0", [70], marks=pytest.mark.long, id="a-folder-for-each-machine"),
 ]

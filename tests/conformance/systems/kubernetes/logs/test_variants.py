@@ -13,7 +13,7 @@ from tests.conformance.systems.kubernetes.logs.variants import (
     read_events,
 )
 from tests.recorded import TESTDATA
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 GIVEN = TESTDATA / "trials" / "audit"
 RULES = {rule.id for rule in select_rules_for_logs()}
@@ -45,15 +45,20 @@ def drop_creations(events):
 
 
 def find_broken(events):
-    return {id_: verdict for id_, verdict in check_events(events).properties.items() if id_ in RULES and verdict != "holds"}
+    verdicts = check_events(events, custom_controllers=["all"]).properties  # No rule needs the comparison with the reference.
+    return {id_: verdict for id_, verdict in verdicts.items() if id_ in RULES and verdict != "holds"}
 
 
+def add_all_obstacles(events):
+    return add_neighbours(lower(drop_creations(events)))
+
+
+@pytest.mark.parametrize("obstruct", sample_first([add_all_obstacles, lower, add_neighbours, drop_creations]))
 @pytest.mark.parametrize("bug", PLANTED)
-def test_a_planted_bug_is_found_behind_all_obstacles(bug):
-    events = read_events(GIVEN / "control" / f"{bug}.log.gz")
-    for variant in lower(events), add_neighbours(events), drop_creations(events), add_neighbours(lower(drop_creations(events))):
-        # A cache of Jobs that lags by 11 s lacks the completed index, and its pod has no finalizer that would count it again.
-        assert find_broken(variant).get(PLANTED[bug]) == ("unknown" if bug == "index-twice" else "violated")
+def test_a_planted_bug_is_found_behind_all_obstacles(bug, obstruct):
+    events = obstruct(read_events(GIVEN / "control" / f"{bug}.log.gz"))
+    # A cache of Jobs that lags by 11 s lacks the completed index, and its pod has no finalizer that would count it again.
+    assert find_broken(events).get(PLANTED[bug]) == ("unknown" if bug == "index-twice" else "violated")
 
 
 @pytest.mark.parametrize("name", sample(REAL, quick=REAL[:3]))
