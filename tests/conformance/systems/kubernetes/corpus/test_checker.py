@@ -117,7 +117,8 @@ def test_a_reference_that_spins_differs(tmp_path, recorded, monkeypatch):
 
 
 @pytest.mark.parametrize(("failed", "verdict"), [(1, Verdict.UNKNOWN), (2, Verdict.VIOLATED)])
-def test_a_case_with_too_many_writes_is_unknown_and_hides_no_other(tmp_path, recorded, failed, verdict):
+def test_a_case_with_too_many_writes_is_unknown_and_hides_no_other(tmp_path, recorded, monkeypatch, failed, verdict):
+    monkeypatch.setattr(reference, "WRITES_MAX", 20)
     header, large, other = deepcopy(recorded[0]), deepcopy(recorded[1]), deepcopy(recorded[1])
     large["steps"][0][0]["object"]["spec"]["parallelism"] = reference.WRITES_MAX + 1
     other["observations"][1]["changes"]["Job/web"]["status"]["failed"] = failed

@@ -16,6 +16,7 @@ from tests.conformance.systems.kubernetes.failover_model.lagging_managers import
     count_pods,
     resume_former_leader,
 )
+from tests.sampling import sample_pairs
 
 OLD, NEW = Release.V1_34, Release.V1_36
 
@@ -69,7 +70,10 @@ def walk(server, random, budgets):
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "Deployment", "DaemonSet", "Job"])
-@pytest.mark.parametrize(("release", "deletions", "pods"), [(OLD, 0, 2), (OLD, 1, 3), (OLD, 4, 6), (NEW, 1, 2)])
+@pytest.mark.parametrize(
+    ("release", "deletions", "pods"),
+    [(OLD, 0, 2), (OLD, 2, 4), (NEW, 1, 2), *[pytest.param(OLD, n, n + 2, marks=pytest.mark.slow) for n in (1, 4)]],
+)
 def test_each_deletion_adds_a_pod_while_expectations_are_numbers(kind, release, deletions, pods):
     """A ReplicaSet of Kubernetes 1.34.3 had the same numbers."""
     cluster = build(kind, release, deletions=deletions)
@@ -96,8 +100,9 @@ def test_a_job_that_may_fail_once_counts_that_failure_in_its_backoff():
 
 
 @pytest.mark.parametrize("walks", [4, pytest.param(40, marks=pytest.mark.slow)])
-@pytest.mark.parametrize("release", [OLD, NEW])
-@pytest.mark.parametrize("kind", ["ReplicaSet", "Deployment", "DaemonSet", "Job", "StatefulSet"])
+@pytest.mark.parametrize(
+    ("kind", "release"), sample_pairs(["ReplicaSet", "Deployment", "DaemonSet", "Job", "StatefulSet"], [OLD, NEW])
+)
 def test_the_search_has_the_outcomes_of_watches_that_all_lag(kind, release, walks):
     budgets = {"deletions": 1, "scalings": 0 if kind in ("DaemonSet", "Job") else 1}
     cluster = build(kind, release, **budgets)

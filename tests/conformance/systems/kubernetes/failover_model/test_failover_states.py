@@ -8,7 +8,7 @@ runs. An invariant that reads these gets its search as on the command line. A di
 import json
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from random import Random
 from typing import NamedTuple
 
@@ -48,7 +48,6 @@ ACTIVITIES = (
     ("Deployment", "eviction"),
 )
 FAULTS = ("none", "crash", "pause", "partition", "etcd-leader")
-RUNS = 6
 MEASURES = 4
 
 
@@ -192,14 +191,21 @@ def measure_state(measures, objects):
     return tuple(measure.compute(objects) for measure in measures)
 
 
-def find_missing(seed, folder, fields=(), **settings):
-    """Return some measures, and their values in the states of the reference that the search lacks."""
+@lru_cache(maxsize=1)
+def record_case(seed, runs, **settings):
+    """Return a case, the states of some of its runs, and their measures in a random order."""
     case = draw_case(seed)
     case.settings.update(settings)
     random = Random(seed)
-    states = [state for _ in range(RUNS) for state in record_run(case, random)]
+    states = [state for _ in range(runs) for state in record_run(case, random)]
     measures = find_measures(states, json.dumps([case.objects, "shop:2"]))
     random.shuffle(measures)
+    return case, states, measures
+
+
+def find_missing(seed, folder, fields=(), runs=6, **settings):
+    """Return some measures, and their values in the states of the reference that the search lacks."""
+    case, states, measures = record_case(seed, runs, **settings)
     # These have a generated name as a key, which no invariant can know.
     measures = [measure for measure in measures if ".disruptedPods." not in measure.field]
     # The search shows further healthy nodes, so only what a failure adds can be compared.
@@ -216,9 +222,11 @@ def find_missing(seed, folder, fields=(), **settings):
     return [measure.expression for measure in chosen], search(case, chosen, observed, folder)
 
 
-@pytest.mark.parametrize("seed", [*range(5), *[pytest.param(seed, marks=pytest.mark.slow) for seed in range(5, 25)]])
-def test_each_state_of_the_reference_is_a_state_of_the_search(seed, tmp_path):
-    expressions, missing = find_missing(seed, tmp_path)
+@pytest.mark.parametrize(
+    ("seed", "runs"), [*[(seed, 3) for seed in range(5)], *[pytest.param(seed, 6, marks=pytest.mark.slow) for seed in range(25)]]
+)
+def test_each_state_of_the_reference_is_a_state_of_the_search(seed, runs, tmp_path):
+    expressions, missing = find_missing(seed, tmp_path, runs=runs)
     assert not missing, f"{draw_case(seed).settings}: {expressions}"
 
 

@@ -65,7 +65,8 @@ def test_a_controller_that_repeats_a_call_to_the_cloud():
     assert "calls the cloud's ListRoutes again and again" in found
 
 
-def test_a_scheduler_that_repeats_a_binding():
+def test_a_scheduler_that_repeats_a_binding(monkeypatch):
+    monkeypatch.setattr(f"{Execution.__module__}.REQUESTS_MAX", 200)
     with plant("scheduler/queue.py", "if not self._is_backing_off(queued, now):", "if True:"):
         found = find_livelock(node("a"), Fail("POST", "pods/binding"), pod("web"), scheduler=DEFAULT)
     assert "kube-scheduler still sends requests" in found
@@ -95,6 +96,7 @@ def test_a_simulation_reports_it():
 
 @pytest.fixture
 def _spinning_controllers(monkeypatch, tmp_path):
+    monkeypatch.setattr("kubeproof.impl.client.workers.REPETITIONS_MAX", 20)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     with plant("client/workers.py", "request = work.send(response)", 'request = Request.to("GET", "/api/v1/nodes/absent")'):
         yield

@@ -16,12 +16,13 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import list_shipped, load
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.resyncs import resync_changes_nothing
+from kubeproof.conformance.systems.kubernetes.scripted import resyncs
 from kubeproof.conformance.systems.kubernetes.scripted.worlds.model import FAMILIES, Worlds
 from kubeproof.impl.controllers import services, volumes
 from kubeproof.models.scope.fields import OBJECT_META, TABLES, list_entries
 from kubeproof.models.scope.rows import MODELLED
 from tests.conformance.systems.kubernetes.scripted.planting import plant
-from tests.sampling import sample
+from tests.sampling import sample_first
 
 JUDGED_BY_RULES = {
     "scheduling": ["filters", "capacity"],
@@ -60,7 +61,9 @@ def _keep_runs_apart(tmp_path, monkeypatch):
 
 @cache
 def get_worlds(family: str) -> Worlds:
-    return Worlds(FAMILIES[family], range(0))
+    """Return the worlds of a family without its rules, which change no write."""
+    whole = FAMILIES[family]
+    return Worlds(whole._replace(script=whole.script._replace(rules=())), range(0))
 
 
 def iter_writes(families: list[str]) -> Iterator[Write]:
@@ -131,15 +134,21 @@ def test_each_family_ships() -> None:
     assert sorted(shipped) == sorted(FAMILIES)
 
 
-@pytest.mark.parametrize("family", sample(FAMILIES, quick=["two-claims"]))
-def test_fresh_seeds_raise_no_alarm(family: str) -> None:
-    result = explore(f"worlds-{family}", ["first=1000000", "worlds=200"], Limits())
+@pytest.mark.parametrize(("family", "worlds"), sample_first([("two-claims", 30), *[(family, 200) for family in FAMILIES]]))
+def test_fresh_seeds_raise_no_alarm(family: str, worlds: int) -> None:
+    result = explore(f"worlds-{family}", ["first=1000000", f"worlds={worlds}"], Limits())
     assert result.verdict is Verdict.HOLDS, result.message
 
 
-def test_a_release_that_polls_for_available_pods_raises_no_alarm() -> None:
-    result = explore("worlds-stateful-set", ["release=1.34", "worlds=50"], Limits())
+@pytest.mark.parametrize(("first", "worlds"), sample_first([(18, 1), (1, 50)]))
+def test_a_release_that_polls_for_available_pods_raises_no_alarm(
+    first: int, worlds: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    settings = ["release=1.34", f"first={first}", f"worlds={worlds}"]
+    result = explore("worlds-stateful-set", settings, Limits())
     assert result.verdict is Verdict.HOLDS, result.message
+    monkeypatch.setattr(resyncs, "_is_polling", lambda *_: False)
+    assert explore("worlds-stateful-set", settings, Limits()).property == resync_changes_nothing.id
 
 
 def repeat(scenario: str, result: Result) -> Result:

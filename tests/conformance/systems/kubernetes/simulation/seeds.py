@@ -11,16 +11,15 @@ from kubeproof.conformance.run.replay.simulation import Outcome
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import NODES, BugReproduction
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan
-from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import FAULTS_S, run_into
 
 
-def run(row: BugReproduction, *, has_bug: bool = True) -> Outcome:
+def run(row: BugReproduction, *, has_bug: bool = True, faults_s: int = FAULTS_S) -> Outcome:
     """Simulate the cluster of a row, with its bug or without."""
     faults, workload = ([name for name in names.split(",") if name] for names in (row.faults, row.workload))
     bugs = [row.bug] if has_bug else []
-    return run_into(
-        make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload, fenced=True), Limits(), None
-    )
+    plan = make_cluster_plan(row.masters, NODES, row.seed, faults, bugs=bugs, workload=workload, fenced=True)
+    return run_into(plan, Limits(), None, faults_s)
 
 
 def search(last: int, bug: str, faults: str, workload: str = "", masters: int = 3) -> BugReproduction | None:

@@ -11,13 +11,15 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.track_record import check_bug, load_bugs
 from kubeproof.conformance.systems.kubernetes.simulation import simulate
 from kubeproof.conformance.systems.kubernetes.simulation.bugs import FINALIZER_RACES, FOUND, BugReproduction
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import FAULTS_S
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.etcd.bugs import KNOWN_BUGS as ETCD_BUGS
 from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 from tests.conformance.systems.kubernetes.simulation.seeds import run
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
-QUICK = ("renewals_not_observed",)
+EARLY = next(row for row in FOUND if row.bug == "renewals_not_observed")
+"""It shows as soon as the first Lease seems to have expired."""
 EXPLORED = {
     "daemons_ignore_taints": "controller-ignored-taint",
     "ended_pods_published": "controller-ended-endpoint",
@@ -32,16 +34,16 @@ EXPLORED = {
 """The bugs for which no seed of a simulation is known, each with the scenario that finds it."""
 
 
-@pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
-def test_a_bug_is_found(row: BugReproduction) -> None:
+@pytest.mark.parametrize(("row", "faults_s"), sample_first([(EARLY, 10), *[(row, FAULTS_S) for row in FOUND]]))
+def test_a_bug_is_found(row: BugReproduction, faults_s: int) -> None:
     """With the bug a property is violated, and without it everything holds."""
-    found = run(row)
+    found = run(row, faults_s=faults_s)
     assert found.property == row.property
     at: Any = found.details["at"]
     assert at["actor"]
     assert 0 < at["time_ms"] <= 1000 * found.details["simulated_s"] + 1000  # type: ignore[operator]
     assert at["line"] == found.details["line"] > 1
-    assert run(row, has_bug=False).verdict is Verdict.HOLDS
+    assert run(row, has_bug=False, faults_s=faults_s).verdict is Verdict.HOLDS
 
 
 def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> None:

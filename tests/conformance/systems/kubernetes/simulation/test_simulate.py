@@ -10,24 +10,28 @@ from kubeproof.conformance.run.replay.simulation import Outcome
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.simulation.plan import make_cluster_plan, read_cluster_plan
-from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into, simulate
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import FAULTS_S, run_into, simulate
 from kubeproof.impl.cloud.calls import CreateRoute
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 OWN_FAULTS = "late_events", "late_server", "quick_restart", "crash", "restart", "partition", "pause", "outage"
 """Those that matter most to workloads."""
 
 
-def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
-    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, fenced=True), Limits(), None)
+def run(seed: int, topology: str = "stacked", nodes: int = 10, faults_s: int = FAULTS_S) -> Outcome:
+    return run_into(make_cluster_plan(3, nodes, seed, ["all"], topology, fenced=True), Limits(), None, faults_s)
 
 
-@pytest.mark.parametrize(("seed", "topology"), [pytest.param(16, "stacked", marks=pytest.mark.slow), (101, "external")])
-def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
-    outcome = run(seed, topology=topology, nodes=4)
+@pytest.mark.parametrize(
+    ("seed", "topology", "faults_s"),
+    sample_first([(101, "external", 20), (101, "external", FAULTS_S), (16, "stacked", FAULTS_S)]),
+)
+def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str, faults_s: int) -> None:
+    outcome = run(seed, topology, nodes=4, faults_s=faults_s)
     assert outcome.verdict is Verdict.HOLDS, outcome
+    assert outcome.details["environment"]
     assert {"room_on_nodes", "unique_pod_cidr", "bind_within_capacity"} <= outcome.details["properties"].keys()
     for name in ("convergence", "one_active_leader"):
         assert name not in outcome.details["properties"]
@@ -36,9 +40,11 @@ def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
 
 
 def test_a_run_ends_only_when_all_rules_hold(monkeypatch: pytest.MonkeyPatch) -> None:
-    correct = run(15)
+    monkeypatch.setitem(run_into.__globals__, "CONVERGED_WITHIN_S", 16)
+    plan = make_cluster_plan(masters=1, nodes=2, fenced=True)
+    correct = run_into(plan, Limits(), None, faults_s=4)
     monkeypatch.setattr(CreateRoute, "change", lambda _, resources: resources)
-    wrong = run(15)
+    wrong = run_into(plan, Limits(), None, faults_s=4)
     assert (correct.verdict, wrong.property) == (Verdict.HOLDS, "convergence")
     assert "routes_lead_to_their_nodes" in wrong.message
 

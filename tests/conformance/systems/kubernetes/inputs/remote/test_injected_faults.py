@@ -41,18 +41,10 @@ CASES = [
     *product(["program", "watchdog", "file"], NAMES, [True]),
 ]
 """Each has a kind of fault, a pull request, and whether it has the `ACCEPTANCES`."""
-IN_CI = {
-    "worker": ["recreate"],
-    "clock": ["budget"],
-    "memory": ["recreate"],
-    "request": ["flux"],
-    "program": ["plain", "helm"],
-    "file": ["kustomize", "argo"],
-}
+IN_CI = {"worker": "recreate", "clock": "budget", "memory": "recreate", "request": "flux", "program": "helm", "file": "kustomize"}
 ACCEPTANCES = """
 accept = [{ property = "left_out", reason = "remote" }, { property = "left_out", object = "deployment/web", reason = "large" }]
 """
-SAMPLE_SIZE = 2
 HEALTHY = Fault()
 
 
@@ -145,7 +137,7 @@ def describe_cache(folder):
 @pytest.mark.parametrize(
     ("kind", "name", "accepts", "extent"),
     [
-        *[(kind, name, True, "sample") for kind, names in IN_CI.items() for name in names],
+        *[(kind, name, True, "sample") for kind, name in IN_CI.items()],
         *[pytest.param(*case, "all", marks=pytest.mark.slow) for case in CASES],
     ],
 )
@@ -154,7 +146,7 @@ def test_no_fault_lets_a_change_pass_or_spoils_the_next_run(kind, name, accepts,
     faults = list_faults(kind, runner.points)
     assert faults
     if extent == "sample":
-        faults = Random(name).sample(faults, SAMPLE_SIZE)
+        faults = [Random(name).choice(faults)]
     flaws = [*filter(None, map(runner.find_flaw, faults))]
     print(f"{len(faults)} faults, {len(runner.sound_caches)} states of the cache", *flaws, sep="\n")
     assert flaws == []

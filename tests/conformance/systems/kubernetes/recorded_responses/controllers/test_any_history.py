@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from kubeproof.impl.control_plane.bugs import AS_RELEASED, Bugs
 from tests.conformance.systems.kubernetes.recorded_responses.controllers.at_rest import broken_promises, state_of, wanted_state
 from tests.conformance.systems.kubernetes.recorded_responses.controllers.story import NODES, Story, spec_of
+from tests.sampling import sample_first
 
 KINDS = st.sampled_from(["Deployment", "StatefulSet", "DaemonSet", "Job", "Service", "PodDisruptionBudget"])
 PLACES = st.tuples(KINDS, st.sampled_from(["default", "team"]), st.sampled_from(["a", "b"]))
@@ -61,13 +62,17 @@ def play(events: Iterable[tuple[Any, ...]], bugs: Bugs = AS_RELEASED) -> Story:
     return story
 
 
-@settings(max_examples=30, deadline=None)
-@given(st.lists(EVENTS, min_size=5, max_size=25))
-def test_the_specs_determine_the_state_at_rest(events: list[tuple[Any, ...]]) -> None:
-    story = play(events)
-    wanted = wanted_state(story.wanted)
-    assert state_of(story, wanted) == wanted
-    assert [*broken_promises(story)] == []
+@pytest.mark.parametrize("examples", sample_first([8, 30]))
+def test_the_specs_determine_the_state_at_rest(examples: int) -> None:
+    @settings(max_examples=examples)
+    @given(st.lists(EVENTS, min_size=5, max_size=25))
+    def check(events: list[tuple[Any, ...]]) -> None:
+        story = play(events)
+        wanted = wanted_state(story.wanted)
+        assert state_of(story, wanted) == wanted
+        assert [*broken_promises(story)] == []
+
+    check()
 
 
 DELETED_IN_BETWEEN = (
