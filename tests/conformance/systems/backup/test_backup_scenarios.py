@@ -11,6 +11,7 @@ from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.scenarios.scenario import BUGS, list_shipped
 from kubeproof.conformance.systems.backup import model as backup
 from kubeproof.conformance.systems.backup.model import labels
+from tests.sampling import sample_first
 
 WITH_BUGS = [path.stem for path in list_shipped(BUGS) if path.stem.startswith("backup-")]
 
@@ -24,7 +25,7 @@ def broken_by(**settings: Any) -> str | None:
     return None
 
 
-@pytest.mark.parametrize("writes", [2, 3])
+@pytest.mark.parametrize("writes", sample_first([2, 3]))
 def test_a_bump_is_large_enough_if_it_is_larger_by_two_than_what_can_be_lost(writes: int) -> None:
     """A backup has one write at least."""
     lost = writes - 1

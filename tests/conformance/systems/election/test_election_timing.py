@@ -12,7 +12,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.election import model as election
 from kubeproof.conformance.systems.election.model.properties import ONE_GUARDED_LEADER
 from kubeproof.impl.election import Options
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 
 def at_most_one_leads(model: Model) -> bool:
@@ -31,7 +31,7 @@ RATIOS = {0: Fraction(1), 2: Fraction(2), 3: Fraction(3, 2)}
 @pytest.mark.parametrize(
     ("release_on_cancel", "cancel_before_release"), [(False, False), (True, False), (True, True)], ids=["", "release", "mended"]
 )
-@pytest.mark.parametrize(("renew_deadline", "retry_period"), [(2, 1), (3, 1), (3, 2), pytest.param(5, 1, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("renew_deadline", "retry_period"), sample_first([(3, 2), (2, 1), (3, 1), (5, 1)]))
 def test_requests_that_are_answered_at_once(
     renew_deadline: int, retry_period: int, release_on_cancel: bool, cancel_before_release: bool, slow_clocks: int
 ) -> None:
@@ -77,7 +77,7 @@ def test_answers_that_take_time(request_timeout: int, slow_clocks: int, release:
     assert not at_most_one_leads(election.model(lease_duration=safe - 1, **settings))
 
 
-@pytest.mark.parametrize("lease_duration", [4, 16, 64])
+@pytest.mark.parametrize("lease_duration", sample_first([16, 4, 64]))
 def test_no_lease_makes_up_for_a_release_that_comes_first(lease_duration: int) -> None:
     """If its answer takes time, another candidate finds the lease free while the work goes on."""
     settings: dict[str, Any] = {"latency": True, "request_timeout": 1, "failures": 2, "release_on_cancel": True}

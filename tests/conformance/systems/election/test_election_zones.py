@@ -89,7 +89,7 @@ def _compare(settings: dict[str, Any]) -> None:
 
 @pytest.mark.parametrize(
     ("renew_deadline", "retry_period"),
-    [(40, 10), *(pytest.param(*each, marks=pytest.mark.slow) for each in ((107, 26), (240, 60), (3000, 600)))],
+    sample_first([(43, 27), (40, 10), (107, 26), (240, 60), (3000, 600)]),
 )
 def test_the_bound_of_timings_as_people_write_them(renew_deadline: int, retry_period: int) -> None:
     """A leader works for up to a retry period and a renew deadline after its last renewal, so the lease must be longer."""
@@ -102,7 +102,10 @@ def test_the_bound_of_timings_as_people_write_them(renew_deadline: int, retry_pe
 
 
 def test_a_counterexample_with_symbolic_time_can_be_replayed() -> None:
-    result = explore("election-timing-just-below-operators", (), Limits())
+    """Time is symbolic beyond 64 ticks."""
+    result = explore(
+        "election-timing-just-below-operators", ["lease_duration=70", "renew_deadline=43", "retry_period=27"], Limits()
+    )
     evidence = result.details["evidence"]
     assert isinstance(evidence, list)
     lines = [item["what"] for item in evidence]

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import Arguments, Event, Options, Record, Timers, Trace, write_trace
 from kubeproof.conformance.systems.election.trace.steps import find_rejections
+from tests.sampling import sample_first
 
 OPTIONS = Options("test", Timers(16, 6, 2), "Lease")
 A = "driver-1"
@@ -77,9 +78,12 @@ def draw_traces(draw):
     return make_trace(*events, end_s=time_s + draw(st.integers(1, 6)))
 
 
-@settings(max_examples=200, deadline=None, derandomize=True)
-@given(draw_traces())
-def test_the_guards_reject_what_a_naive_oracle_rejects(trace):
+@pytest.mark.parametrize("examples", sample_first([60, 200]))
+def test_the_guards_reject_what_a_naive_oracle_rejects(examples):
+    settings(max_examples=examples, derandomize=True)(given(draw_traces())(compare_with_oracle))()
+
+
+def compare_with_oracle(trace):
     rejections = find_rejections(trace, Limits())
     offence = find_first_offence(trace.events)
     if offence is None:

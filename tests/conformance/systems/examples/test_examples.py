@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from kubeproof.conformance.explore import seen
 from kubeproof.conformance.explore.counterexample import shortest
 from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Model, Network, Step
@@ -12,6 +13,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.text.story import number_steps
 from kubeproof.conformance.scenarios.recorded import describe_steps
 from kubeproof.conformance.systems.examples import register, two_phase_commit
+from tests.sampling import sample_first
 from tests.timing import expire_after
 
 pytestmark = pytest.mark.fast
@@ -86,9 +88,11 @@ def test_with_lost_requests_clients_wait_for_ever() -> None:
 
 
 @pytest.mark.long
-def test_tables_grow() -> None:
-    exploration = explored(two_phase_commit.model(8))
-    assert exploration.statistics.distinct == 1_745_408
+@pytest.mark.parametrize(("managers", "slots", "states"), sample_first([(7, 1 << 16, 296_448), (8, seen.SLOTS_MIN, 1_745_408)]))
+def test_tables_grow(managers: int, slots: int, states: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(seen, "SLOTS_MIN", slots)
+    exploration = explored(two_phase_commit.model(managers))
+    assert exploration.statistics.distinct == states
     assert sum(exploration.statistics.levels) == exploration.statistics.distinct
 
 

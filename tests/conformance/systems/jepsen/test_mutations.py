@@ -144,11 +144,12 @@ def test_edits(tmp_path: Path, kind: str, seeds: list[int], each: int) -> None:
 
 
 @skip_without("histories")
-def test_edits_of_recorded_histories(tmp_path: Path) -> None:
+@pytest.mark.parametrize("each", [1, pytest.param(5, marks=pytest.mark.slow)])
+def test_edits_of_recorded_histories(tmp_path: Path, each: int) -> None:
     appends = [{str(key): each for key, each in entry.items()} for _, entry in read((GIVEN / "kv" / "c01-ok.txt").read_text())]
-    mutate(tmp_path / "history", appends, 5, None)
+    mutate(tmp_path / "history", appends, each, None)
     registers = [
         {"process": process, "type": Keyword(type_), "f": Keyword(function), "value": [*value] if type(value) is tuple else value}
         for _, process, type_, function, value, _ in read_log_entries("", (GIVEN / "jepsen-etcd" / "etcd_002.log").read_text())
     ]
-    mutate(tmp_path / "history", registers[:60], 5, "nil")  # the oracle is exponential in the operations that time out
+    mutate(tmp_path / "history", registers[:60], each, "nil")  # the oracle is exponential in the operations that time out

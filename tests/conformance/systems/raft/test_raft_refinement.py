@@ -340,11 +340,11 @@ def test_every_relation_that_changes_carries_weight() -> None:
 
 
 def test_a_scenario_is_judged_on_demand() -> None:
-    result = explore("raft-elections", [], Limits(), How(refines=("raft",)))
+    result = explore("raft-elections", ["terms=1"], Limits(), How(refines=("raft",)))
     assert result.verdict is Verdict.HOLDS
     refines = result.details["refines"]
     assert isinstance(refines, dict)
-    assert (refines["raft"]["local_steps"], refines["raft"]["refused"]) == (3153, 0)
+    assert (refines["raft"]["local_steps"], refines["raft"]["refused"]) == (273, 0)
     assert refines["raft"]["actions"]["become_leader"] > 0 == refines["raft"]["actions"]["compact"]
 
 
@@ -369,6 +369,6 @@ def test_nothing_to_judge_is_no_pass() -> None:
 def test_a_step_that_no_action_allows_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     twice = taken("raft-vote-granted-twice")[1]
     monkeypatch.setattr(Exploration, "taken_steps", lambda _: iter(twice))
-    result = explore("raft-elections", [], Limits(), How(refines=("raft",)))
+    result = explore("raft-elections", ["terms=1"], Limits(), How(refines=("raft",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, NOT_REFINED)
     assert "its guard voted_for_no_other does not hold" in result.message

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.recorded import TESTDATA
+from tests.sampling import sample_first
 
 GIVEN = TESTDATA / "etcd"
 
@@ -358,10 +359,15 @@ def test_nothing_is_asked_of_a_dead_server(tmp_path: Path) -> None:
 # ---- recordings of real servers
 
 
-def test_recordings_of_real_servers() -> None:
+FURTHER_SEEDS = "answers/a03", "answers/a21", "answers/a22", "answers/a23"
+
+
+@pytest.mark.parametrize("is_further", sample_first([False, True]))
+def test_recordings_of_real_servers(is_further: bool) -> None:
     rows = [row.split("\t") for row in (GIVEN / "EXPECTED.tsv").read_text().splitlines()]
     rows = [row for row in rows if row[0].startswith(("answers/a", "answers/edited")) and "a16" not in row[0]]
     assert len(rows) > 40
+    rows = [row for row in rows if row[0].startswith(FURTHER_SEEDS) == is_further]
     for row in rows:
         result = check_file(str(GIVEN / row[0]), None, Limits())
         expected = {"accept": Verdict.HOLDS, "reject": Verdict.VIOLATED}[row[3]]

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.systems.store.test_check_answers import GIVEN, Line, ok
+from tests.sampling import sample_pairs
 
 Change = Callable[[list[Line]], object]
 
@@ -273,8 +274,7 @@ def test_given_recordings(name: str) -> None:
     assert check_file(str(GIVEN / "answers" / name), None, Limits()).verdict is Verdict.HOLDS
 
 
-@pytest.mark.parametrize("name", SMALL)
-@pytest.mark.parametrize("nth", range(8))
+@pytest.mark.parametrize(("name", "nth"), sample_pairs(SMALL, range(8)))
 def test_a_changed_event_is_found_at_its_line(tmp_path: Path, name: str, nth: int) -> None:
     lines = list(recording(name))
     with_events = [

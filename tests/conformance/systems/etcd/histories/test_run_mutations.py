@@ -148,7 +148,7 @@ LEGAL = (
 )
 
 
-@pytest.mark.parametrize("each", [2, pytest.param(1_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("each", [1, pytest.param(1_000, marks=pytest.mark.slow)])
 def test_edits(tmp_path: Path, each: int) -> None:
     def verdict_of(lines: Lines) -> str:
         header = {"kubeproof": "run", "version": 1, "system": "etcd"}

@@ -885,13 +885,13 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 
 # ---- recorded traces
 
-RECORDED = [
-    pytest.param(row, id=row[0], marks=skip_without(f"etcd-raft/traces/{row[0]}"))
-    for row in read_expected(TESTDATA / "etcd-raft/traces")
-]
+
+def mark_by_length(row: list[str]) -> object:
+    tiers = [pytest.mark.slow] if int(row[5]) > 10_000 else []
+    return pytest.param(row, id=row[0], marks=[*tiers, skip_without(f"etcd-raft/traces/{row[0]}")])
 
 
-@pytest.mark.parametrize("row", RECORDED)
+@pytest.mark.parametrize("row", list(map(mark_by_length, read_expected(TESTDATA / "etcd-raft/traces"))))
 def test_recorded_traces(row: list[str]) -> None:
     name, verdict, broken, line = row[:4]
     result = check_file(str(find_recording(f"etcd-raft/traces/{name}")), None, Limits())

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.raft.trace import CannotBeJudged, RaftChecker
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from tests.conformance.systems.raft.trace.random_events import Script
 from tests.conformance.systems.raft.trace.samples import HEADER, first_start, run_lines, trace_lines
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 FUZZ = settings(
     derandomize=True,
@@ -62,19 +62,31 @@ def judge(folder: Path, data: bytes) -> Verdict:
     return result.verdict
 
 
+def fuzz(folder: Path, contents: st.SearchStrategy[bytes], examples: int) -> set[Verdict]:
+    """Judge so many files, and return their verdicts."""
+    verdicts = set()
+
+    @given(contents)
+    @settings(FUZZ, max_examples=examples)
+    def check(data: bytes) -> None:
+        verdicts.add(judge(folder, data))
+
+    check()
+    return verdicts
+
+
 # ---- bytes
 
 
-@given(data=st.binary(max_size=2000))
-@settings(FUZZ, max_examples=300)
-def test_any_bytes(tmp_path: Path, data: bytes) -> None:
-    assert judge(tmp_path, data) is Verdict.INVALID
+@pytest.mark.parametrize("examples", sample_first([60, 300]))
+def test_any_bytes(tmp_path: Path, examples: int) -> None:
+    assert fuzz(tmp_path, st.binary(max_size=2000), examples) == {Verdict.INVALID}
 
 
-@given(data=st.binary(max_size=500), head=st.sampled_from([HEADER, HEADER + run_lines()[1], trace_lines()[0], b"\x1f\x8b\x08"]))
-@settings(FUZZ, max_examples=300)
-def test_any_bytes_after_a_good_beginning(tmp_path: Path, head: bytes, data: bytes) -> None:
-    judge(tmp_path, head + data)
+@pytest.mark.parametrize("examples", sample_first([60, 300]))
+def test_any_bytes_after_a_good_beginning(tmp_path: Path, examples: int) -> None:
+    heads = st.sampled_from([HEADER, HEADER + run_lines()[1], trace_lines()[0], b"\x1f\x8b\x08"])
+    assert Verdict.INVALID in fuzz(tmp_path, st.tuples(heads, st.binary(max_size=500)).map(b"".join), examples)
 
 
 @st.composite
@@ -139,10 +151,9 @@ FLAWS = [flip_a_byte, truncate, swap_lines, delete_lines, repeat_a_line, replace
 
 
 @pytest.mark.parametrize("base", BASES)
-@given(data=st.data())
-@settings(FUZZ, max_examples=400)
-def test_mutants_of_good_files(tmp_path: Path, base: str, data: st.DataObject) -> None:
-    judge(tmp_path, data.draw(mutants(BASES[base]())))
+@pytest.mark.parametrize("examples", sample_first([120, 400]))
+def test_mutants_of_good_files(tmp_path: Path, base: str, examples: int) -> None:
+    assert fuzz(tmp_path, mutants(BASES[base]()), examples) >= {Verdict.HOLDS, Verdict.INVALID}
 
 
 @given(data=st.data())
@@ -180,11 +191,13 @@ _EVENT_NAMES = (
 NAMES = st.sampled_from(_HEADER_NAMES + _EVENT_NAMES)
 
 
-@given(objects=st.lists(JSON | st.dictionaries(NAMES, JSON, max_size=6), max_size=5), header=st.booleans())
-@settings(FUZZ, max_examples=300)
-def test_any_json(tmp_path: Path, objects: list[Any], header: bool) -> None:
-    text = "\n".join(json.dumps(each) for each in objects)
-    assert judge(tmp_path, (HEADER if header else b"") + text.encode(errors="surrogatepass")) is Verdict.INVALID
+@pytest.mark.parametrize("examples", sample_first([60, 300]))
+def test_any_json(tmp_path: Path, examples: int) -> None:
+    def encode(head: bytes, objects: list[Any]) -> bytes:
+        return head + "\n".join(map(json.dumps, objects)).encode()
+
+    objects = st.lists(JSON | st.dictionaries(NAMES, JSON, max_size=6), max_size=5)
+    assert fuzz(tmp_path, st.builds(encode, st.sampled_from([b"", HEADER]), objects), examples) == {Verdict.INVALID}
 
 
 # ---- events

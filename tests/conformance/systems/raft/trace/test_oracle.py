@@ -15,7 +15,7 @@ from kubeproof.conformance.systems.raft.trace import CannotBeJudged
 from kubeproof.conformance.systems.raft.trace import raft_events as events
 from tests.conformance.systems.raft.trace.naive import first_contradiction
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
-from tests.sampling import sample
+from tests.sampling import sample_first
 
 EVENTS = 2000
 BATCHES = 6
@@ -73,7 +73,7 @@ def assert_not_later(run: Run, what: str) -> bool:
     return True
 
 
-@pytest.mark.parametrize("batch", sample(range(BATCHES), range(2)))
+@pytest.mark.parametrize("batch", sample_first(range(BATCHES)))
 def test_correct_runs_hold_for_both(batch: int) -> None:
     for seed in range(1 + batch, 1 + BATCHES * SEEDS_A_BATCH, BATCHES):
         plan = draw_plan(seed, EVENTS)
@@ -189,7 +189,7 @@ def give_to_another(run: Run, at: int, random: Random) -> None:
 EDITS: tuple[Callable[[Run, int, Random], None], ...] = (edit, edit, remove, repeat_later, swap, give_to_another)
 
 
-@pytest.mark.parametrize("batch", range(4))
+@pytest.mark.parametrize("batch", sample_first(range(4)))
 def test_edited_runs(batch: int) -> None:
     random = Random(batch)
     objections = 0

@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.raft.simulation.plan import draw_plan
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS, LIVENESS, Bug
 from tests.conformance.systems.raft.trace.simulated import first_violation, planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
-from tests.sampling import sample
+from tests.sampling import sample, sample_first
 
 EVENTS = 2000
 BATCHES = 8
@@ -50,7 +50,7 @@ def explanation(seed: int, result: Result) -> str:
     return f"seed {seed}: {result.property} on line {result.details['line']}: {result.message}"
 
 
-@pytest.mark.parametrize("batch", [0, 1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, BATCHES))])
+@pytest.mark.parametrize("batch", sample_first(range(BATCHES)))
 def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 97, BATCHES):
         run = planned_run(draw_plan(seed, EVENTS))
