@@ -6,6 +6,17 @@ import pytest
 
 from tests.timing import TIMEOUT_S
 
+COSTLY_FEATURES = (
+    "InitialWebUI PreloadTopChromeWebUI WebUIOmniboxPopup WebUIOmniboxAimPopup WebUIReloadButton"
+    " SpareRendererForSitePerProcess RenderDocument"
+)
+"""Even without a window, Chromium would render its toolbar, and start a spare process and a new frame for each page."""
+UNWANTED_FEATURES = (
+    "AimEnabled HttpsFirstBalancedModeAutoEnable HttpsUpgrades LensOverlay MediaRouter NetworkTimeServiceQuerying"
+    " OptimizationHints PreconnectToSearch PaintHolding AvoidUnnecessaryBeforeUnloadCheckSync"
+)
+"""These use the network or disturb automation. Playwright disables them too, but Chromium reads only the last list."""
+
 
 @pytest.fixture(scope="module")
 def tab():
@@ -18,7 +29,9 @@ def tab():
     if chromium is None:
         pytest.skip("no Chromium is installed")
     with playwright.sync_playwright() as started:
-        launched = started.chromium.launch(executable_path=chromium, args=["--disable-gpu"])
+        features = ",".join([*COSTLY_FEATURES.split(), *UNWANTED_FEATURES.split()])
+        options = ["--disable-gpu", "--disable-software-rasterizer", "--process-per-site", f"--disable-features={features}"]
+        launched = started.chromium.launch(executable_path=chromium, args=options)
         opened = launched.new_page(viewport={"width": 1280, "height": 800})
         opened.set_default_timeout(1000 * TIMEOUT_S)
         playwright.expect.set_options(timeout=1000 * TIMEOUT_S)

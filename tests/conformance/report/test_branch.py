@@ -2,7 +2,7 @@
 
 import json
 import re
-from functools import cache
+from functools import cache, partial
 from itertools import combinations
 from pathlib import Path
 from xml.etree import ElementTree
@@ -12,6 +12,7 @@ import pytest
 from kubeproof.conformance.report.branch import lay_out_branch
 from kubeproof.conformance.report.history import History
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, Header, write_run
@@ -22,7 +23,9 @@ from kubeproof.conformance.sweep import faults
 from kubeproof.conformance.sweep.branch import Branch
 from kubeproof.conformance.sweep.plan import make_plan
 from kubeproof.conformance.sweep.story import STEPS, tell_branch
+from kubeproof.conformance.workers.forking import call_in_fork
 from tests.conformance.report.test_page import HOSTILE, open_page, recorded, write
+from tests.sampling import sample
 
 __all__ = ["open_page"]
 
@@ -107,20 +110,24 @@ def folder(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def tell():
-    """A function that runs one branch for a kind of fault. It returns that, its steps, and when LEADER's events were held."""
-    _, found = Branch(make_plan(moments="writes")).survey(Limits())
+    """A function that runs one branch for a kind of fault, in a fork of the settled cluster.
 
-    @cache
+    It returns the steps, the times at which LEADER's events were held, and what the checks say about writes of former leaders.
+    """
+    _, found = Branch(make_plan(moments="writes")).survey(Limits())
+    branch = Branch(make_plan(moments="writes"))
+    [leader] = [each for each in branch.cluster.components if each.name == LEADER]
+
     def run(kind):
         own = (each for each in found if each.kind == kind)
         fault = max(own, key=lambda each: each.target in (LEADER, f"{LEADER}/pods", "cp-2"))
-        branch = Branch(make_plan(moments="writes"))
-        [leader] = [each for each in branch.cluster.components if each.name == LEADER]
         held = []
         branch.before_event = lambda: leader.connection and leader.connection.is_holding and held.append(branch.world.next_ms)
-        return branch, tell_branch(branch, fault, Limits()).steps, held
+        with pause_collector():  # A collection would copy each page.
+            steps = tell_branch(branch, fault, Limits()).steps
+        return steps, held, [write.sentence for write in branch.checked._leaders._former]
 
-    return run
+    return cache(lambda kind: call_in_fork(partial(run, kind), lambda: None))
 
 
 @pytest.fixture(scope="module")
@@ -147,7 +154,7 @@ def hazards_page(folder, paused):
 @pytest.fixture(scope="module")
 def faults_page(folder, tell):
     """A page with a branch for each kind of fault, and a last one with all verbs of a story and names that fit no line."""
-    runs = {kind: map(sweeping._make_event, tell(kind)[1]) for kind in faults.KINDS}
+    runs = {kind: map(sweeping._make_event, tell(kind)[0]) for kind in faults.KINDS}
     story = [
         (verb, 900 * number, {"target": f"etcd-{number % 3}", "until_ms": 1000 * number, "sentence": words.format("etcd", 1)})
         for number, (verb, (words, _)) in enumerate(STEPS.items())
@@ -211,7 +218,7 @@ FAULTS = {
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("width", WIDTHS)
+@pytest.mark.parametrize("width", sample(WIDTHS, [390]))
 def test_each_kind_of_fault_has_a_band_with_its_text_and_nothing_covers_a_text(open_page, faults_page, width):
     page, errors = open_page(faults_page, width=width)
     *single, story = map(read_legible, page.locator(".branch svg").all())
@@ -235,7 +242,7 @@ def test_each_kind_of_fault_has_a_band_with_its_text_and_nothing_covers_a_text(o
 
 def test_the_delay_of_a_watch_ends_when_its_events_are_delivered(tell):
     """The oracle is the connection, which holds the events until then."""
-    _, steps, held = tell("late_watch")
+    steps, held, _ = tell("late_watch")
     [[delay]] = [each.delays for each in steps if each.delays]
     assert delay.time_ms < held[0] < held[-1] == pytest.approx(delay.until_ms, abs=1)
 
@@ -245,7 +252,7 @@ def find_card(page, hazard):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("width", WIDTHS)
+@pytest.mark.parametrize("width", sample(WIDTHS, [1280]))
 def test_captions_name_the_harmful_write_and_that_of_the_successor(open_page, hazards_page, width):
     page, errors = open_page(hazards_page, width=width)
     ids = "more_pods", "former_leader_writes", "two_leaders"
@@ -264,7 +271,7 @@ def test_captions_name_the_harmful_write_and_that_of_the_successor(open_page, ha
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("width", WIDTHS)
+@pytest.mark.parametrize("width", sample(WIDTHS, [390]))
 def test_each_card_links_to_its_drawing_and_the_first_comes_early(open_page, hazards_page, paused, width):
     page, _ = open_page(hazards_page, width=width)
     assert page.text_content("body").count("2 branches, 2 moments") == 1
@@ -308,9 +315,9 @@ def test_a_download_opens_whatever_its_names_contain(open_page, faults_page, tmp
 
 def test_a_write_has_the_time_that_the_run_and_its_findings_have(tell):
     """A finding that blames a former leader quotes the time of its write."""
-    branch, steps, _ = tell("pause")
+    steps, _, former = tell("pause")
     drawn = lay_out_branch(History(Header(system="sweep"), [*map(sweeping._make_event, steps)]))
-    pod, time = re.search(r"creates Pod (\S+) at (\S+ s)", branch.checked._leaders._former[0].sentence).groups()
+    pod, time = re.search(r"creates Pod (\S+) at (\S+ s)", former[0]).groups()
     assert f"{time}: {LEADER} creates pod {pod}" in drawn.steps
 
 

@@ -33,11 +33,12 @@ from tests.conformance.conform.elector.simulated import TIMERS, run_planted
 from tests.conformance.manifests.explanations import shops
 from tests.conformance.systems.kubernetes.logs.test_components import klog, saved, wins
 from tests.conformance.systems.kubernetes.logs.test_state import repeat, three
+from tests.sampling import sample_first
 
 ROOT = Path(__file__).parents[3]
 EXAMPLES = ROOT / "conformance/cli/examples"
 HOSTILE = "</script><script>window.hostile = 1</script><img src=x onerror='window.hostile = 1'>"
-SCHEMES = [("light", 1280), ("dark", 800), ("light", 380)]
+SCHEMES = [("light", 380), ("light", 1280), ("dark", 800)]
 
 
 def write(path: Path, *results: Result) -> Path:
@@ -75,7 +76,7 @@ def open_page(tab):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("scheme", "width"), SCHEMES)
+@pytest.mark.parametrize(("scheme", "width"), sample_first(SCHEMES[::-1]))
 def test_a_violated_run(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     result = check_file(str(ROOT / "traces/bad-vote-not-stored.ndjson"), None, Limits())
     page, errors = open_page(write(tmp_path / "page.html", result), scheme, width)
@@ -117,7 +118,7 @@ def test_text_stays_text(open_page: Callable, tmp_path: Path) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("scheme", "width"), SCHEMES)
+@pytest.mark.parametrize(("scheme", "width"), sample_first(SCHEMES))
 def test_long_names_make_no_page_wider(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     name = "cp-1_" + 9 * "8a271228"
     bands = [{"begin": at, "end": at + 1, "kind": "leader", "what": name, "file": name, "line": 1} for at in range(5)]
@@ -218,7 +219,7 @@ def test_a_page_without_a_browser() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("scheme", "width"), SCHEMES[1:])
+@pytest.mark.parametrize(("scheme", "width"), sample_first(SCHEMES[::2]))
 def test_an_incident_is_drawn_step_by_step(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     path = tmp_path / "page.html"
     [result] = shops.explored(tmp_path, shops.UNPROTECTED, "--event", "upgrade", "--out", tmp_path, "--report", path)
@@ -251,7 +252,7 @@ def test_the_texts_of_an_incident_stay_text(open_page: Callable, tmp_path: Path)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("scheme", "width"), SCHEMES[::2])
+@pytest.mark.parametrize(("scheme", "width"), sample_first(SCHEMES[:2]))
 def test_an_incident_on_a_time_axis(open_page: Callable, tmp_path: Path, scheme: str, width: int) -> None:
     (logs := tmp_path / "logs").mkdir()
     line = "I0101 00:00:{}.000000 1 leaderelection.go:1] {} lease kube-system/kcm: " + HOSTILE + "\n"
@@ -428,7 +429,7 @@ def test_the_bars_of_outages_agree_with_the_table(open_page: Callable, tmp_path:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("width", [1280, 390])
+@pytest.mark.parametrize("width", sample_first([390, 1280]))
 def test_all_charts_of_outages_have_one_scale(open_page: Callable, tmp_path: Path, width: int) -> None:
     def make_result(seconds):
         gaps = [{"start": 50, "end": 50 + seconds}]
