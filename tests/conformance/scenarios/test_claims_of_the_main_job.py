@@ -24,8 +24,12 @@ from kubeproof.models.catalogue import NAMES, load
 
 ROWS = read_claims()
 PLANTED = [row for row in ROWS if row.check]
-SEEDED = Random(1).sample(PLANTED, min(len(PLANTED), 16))
-"""CI plants these."""
+OF_DESIGNS = [row for row in PLANTED if row.check.startswith("design/")]
+SEEDED = [
+    *Random(1).sample([row for row in PLANTED if row not in OF_DESIGNS], 14),
+    *[row for row in OF_DESIGNS if row.check == "design/role_aggregation"],
+]
+"""CI plants these. The search of a large design takes longer than all of them together."""
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 
@@ -52,6 +56,16 @@ def test_each_mistake_has_one_place_in_the_reference():
         assert (ROOT / row.file).read_text().count(row.old) == 1, row
 
 
+def try_mistake(name, mutation):
+    check = load_checks()[name]
+
+    def plant():
+        apply(mutation)
+        return run_check(name, check)
+
+    return run_in_fork(plant)
+
+
 def make_case(row):
     marks = [pytest.mark.long] if row in SEEDED else [pytest.mark.slow]
     return pytest.param(row, id=f"{row.property}-{row.check.rpartition('/')[2]}", marks=marks)
@@ -59,13 +73,7 @@ def make_case(row):
 
 @pytest.mark.parametrize("row", [*map(make_case, PLANTED)])
 def test_the_check_of_a_row_reports_its_mistake(row):
-    check = load_checks()[row.check]
-
-    def plant():
-        apply(Mutation.of(row.file, row.old, row.new))
-        return run_check(row.check, check)
-
-    report = run_in_fork(plant)
+    report = try_mistake(row.check, Mutation.of(row.file, row.old, row.new))
     assert report.check, report
 
 
@@ -109,19 +117,18 @@ def test_each_upstream_bug_has_a_public_reference(table):
         assert re.fullmatch(r"https://github\.com/[\w-]+/[\w-]+/(commit|issues|pull)/\w+", row.split("\t")[1]), row
 
 
-@pytest.mark.long
-def test_a_difference_from_a_real_trace_counts(tmp_path):
-    mistake = "impl/apiserver/storage/reads.py\t0\tsize = min(2 * size, PAGE_MAX)\tfound = []"
-    (tmp_path / "table.tsv").write_text(f"file\tline\told\tnew\n{mistake}\n")
-    command = [sys.executable, "-m", "benchmarks.mutants.main_job", tmp_path / "table.tsv", "--part", "apiserver"]
-    assert "(check/apiserver/" in subprocess.check_output(command, cwd=ROOT, text=True)
+def test_a_difference_from_a_real_trace_counts():
+    name = "check/apiserver/paging-1.ndjson.gz"
+    assert name in list_job("apiserver")
+    mistake = Mutation.of("impl/apiserver/storage/reads.py", "size = min(2 * size, PAGE_MAX)", "found = []")
+    assert try_mistake(name, mistake).check == name
 
 
 @pytest.mark.long
 def test_the_command_counts_the_reported_mistakes_of_a_table(tmp_path):
     mistake = "impl/scheduler/plugins/node_ports.py\t0\tself[:2] == other[:2]\tFalse"
     (tmp_path / "table.tsv").write_text(f"file\tline\told\tnew\n{mistake}\n")
-    command = [sys.executable, "-m", "benchmarks.mutants.main_job", tmp_path / "table.tsv"]
+    command = [sys.executable, "-m", "benchmarks.mutants.main_job", tmp_path / "table.tsv", "--part", "scheduler"]
     assert "reports 1 of 1 mistakes with a violation" in subprocess.check_output(command, cwd=ROOT, text=True)
 
 

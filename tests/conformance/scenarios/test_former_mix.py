@@ -18,6 +18,7 @@ from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.replay import replay, restore_path
 from kubeproof.conformance.scenarios.scenario import load
+from kubeproof.conformance.systems.kubernetes.simulation.simulate import run_into
 
 STORED = Path(__file__).with_name("stored")
 """Counterexamples that earlier versions of kubeproof have written. Never write them anew."""
@@ -73,7 +74,12 @@ def test_the_text_of_a_replay_has_the_step_and_the_reason():
     assert 'neither Kubernetes 1.36 nor 1.34 repeats its step "all informers have observed all writes"' in " ".join(text.split())
 
 
-@pytest.mark.long
+@pytest.fixture
+def short_simulations(monkeypatch):
+    monkeypatch.setattr(run_into, "__defaults__", (6,))  # the seconds in which the users work
+
+
+@pytest.mark.usefixtures("short_simulations")
 def test_a_simulation_replays_in_the_second_stand_in_and_its_result_says_that_it_is_fenced():
     options = {"system": "cluster", "nodes": 1, "masters": 1, "release": "1.34", "fenced": True, "out": "run.ndjson"}
     assert "fenced leaders" in kubeproof.simulate(**options).text
@@ -85,7 +91,7 @@ def test_a_simulation_replays_in_the_second_stand_in_and_its_result_says_that_it
     assert (result.verdict, result.details.release) == ("holds", "1.34")
 
 
-@pytest.mark.long
+@pytest.mark.usefixtures("short_simulations")
 def test_a_difference_has_the_progress_of_the_stand_in_that_got_furthest():
     kubeproof.simulate(system="cluster", nodes=1, masters=1, fenced=True, out="run.ndjson")
     first, *events = Path("run.ndjson").read_text().splitlines()

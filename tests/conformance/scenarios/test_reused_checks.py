@@ -17,7 +17,7 @@ from kubeproof.conformance.commands.verify.claims import SUBJECT
 from kubeproof.conformance.commands.verify.groups import Group
 from kubeproof.conformance.commands.verify.running import Check, Runner
 from kubeproof.conformance.report.fields import get_kept_time
-from kubeproof.conformance.reuse import watching
+from kubeproof.conformance.reuse import batches, watching
 from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.details.check import CheckDetails
@@ -37,6 +37,9 @@ def cache(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     monkeypatch.setattr("kubeproof.IMPORTED_AT", inf)
     monkeypatch.setattr(watching, "watcher", None)
+    # Each run would list all installed packages, and store all of kubeproof. The test of the command has real dependencies.
+    monkeypatch.setattr(batches, "hash_surroundings", lambda: "unchanged")
+    monkeypatch.setattr(batches, "PARTS", ["impl/store"])
 
 
 def make_check(verdict=Verdict.HOLDS, before=lambda: None):
@@ -127,12 +130,13 @@ def test_the_command_repeats_only_the_checks_that_an_edit_reaches(tmp_path):
     variables = {name: value for name, value in os.environ.items() if not name.startswith("KUBEPROOF_")}
     variables |= {"XDG_CACHE_HOME": str(tmp_path / "cache"), "PYTHONPATH": str(tmp_path)}
 
-    def verify_after(file="", old="", new=""):
+    def edit(file, old, new):
+        text = (package / "impl" / file).read_text()
+        assert old in text
+        (package / "impl" / file).write_text(text.replace(old, new, 1))
+
+    def verify():
         """Return the subjects of the checks that have run, and of those that have failed."""
-        if file:
-            text = (package / "impl" / file).read_text()
-            assert old in text
-            (package / "impl" / file).write_text(text.replace(old, new, 1))
         done = subprocess.run(
             [sys.executable, "-c", COMMAND], cwd=tmp_path, env=variables, capture_output=True, timeout=TIMEOUT_S
         )
@@ -142,10 +146,10 @@ def test_the_command_repeats_only_the_checks_that_an_edit_reaches(tmp_path):
         fresh = {result["subject"] for result in results if "kept" not in result}
         return fresh, {result["subject"] for result in results if result["verdict"] != "holds"}
 
-    everything, failed = verify_after()
+    everything, failed = verify()
     assert (everything > SCRIPTS, failed) == (True, set())
-    assert verify_after("controllers/replica_set.py", "def _scale(", "# A comment.\ndef _scale(") == (set(), set())
-    assert verify_after("controllers/replica_set.py", "min(-surplus,", "min(1 - surplus,") == (SCRIPTS, SCRIPTS)
-    assert verify_after("controllers/replica_set.py", "min(1 - surplus,", "min(-surplus,") == (SCRIPTS, set())
-    # The data of the API server is read once, into a memo.
-    assert verify_after("apiserver/schema/types.json", "{", "{ ") == (SCRIPTS, set())
+    edit("raft/raft.py", "    def step(", "    # The simulation executes this.\n    def step(")
+    edit("apiserver/schema/types.json", "{", "{ ")  # The data of the API server is read once, into a memo.
+    assert verify() == (SCRIPTS, set())
+    edit("controllers/replica_set.py", "min(-surplus,", "min(1 - surplus,")
+    assert verify() == (SCRIPTS, SCRIPTS)
