@@ -4,6 +4,8 @@ The candidates are those of the corpus' generator. They follow the fields that t
 may lead to others. `make corpus STEP=generate` tries many more, and is guided by the branches, too.
 """
 
+from math import ceil
+
 import pytest
 
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Create, Patch
@@ -16,11 +18,11 @@ from tools.corpus.search import Search
 from tools.corpus.selection import reduce_crash
 
 
-@pytest.mark.parametrize(("seed", "effort"), sample_first([(1, 1), (2, 8)]))
+@pytest.mark.parametrize(("seed", "effort"), sample_first([(1, 0.3), (1, 1), (2, 8)]))
 @pytest.mark.parametrize("family", MATERIALS)
 def test_no_accepted_object_makes_a_component_raise_or_spin(family, seed, effort):
     search = Search(family, seed, Branches())
-    search.run(effort * (6 + MATERIALS[family].cases // 10))
+    search.run(ceil(effort * (6 + MATERIALS[family].cases // 10)))
     reports = [(text, *describe_case(reduce_crash(case, text, Branches()))) for text, case in search.crashes.items()]
     assert not reports, "\n".join(line for report in reports for line in report)
     assert any(search.reads.paths.values()), "the components have read no object"

@@ -16,6 +16,7 @@ from kubeproof.conformance.explore import seen
 from kubeproof.conformance.explore.compiled.compiling import compiler as search_compiler
 from kubeproof.conformance.run.disk import compiling as run_compiling
 from kubeproof.conformance.run.disk.compiling import FOLDERS_MAX, Compiler
+from tests import commands
 
 ROOT = Path(__file__).parents[3]
 COMMAND = "from kubeproof.conformance.cli import main; main()"
@@ -119,7 +120,7 @@ def test_what_explores_nothing_imports_no_numba(tmp_path: Path) -> None:
     listed = run(tmp_path, command, "explore", "--list")
     assert "two-phase-commit" in listed.stdout
     assert listed.returncode == 0, listed.stderr
-    explored = run(tmp_path, COMMAND, "explore", "--json", "register-two-servers")
+    explored = commands.run(["explore", "--json", "register-two-servers"], tmp_path)
     replayed = run(tmp_path, command, "replay", json.loads(explored.stdout)["counterexample"])
     assert "REPRODUCED" in replayed.stdout
     assert replayed.returncode == 0, replayed.stderr

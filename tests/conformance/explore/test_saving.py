@@ -21,6 +21,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios import explore as scenarios
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.examples.two_phase_commit import ABORT, PREPARE, TwoPhaseCommit
+from tests.sampling import sample_pairs
 from tests.timing import expire_after, wait_until
 
 BIG = ("managers=7",)
@@ -132,8 +133,10 @@ def checkpoint(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.mark.parametrize("name", ["version.npy", "values", "rows.npy", "words.npy", "stepskeys.npy"])
-@pytest.mark.parametrize("harm", ["short", "empty", "other", "gone"])
+@pytest.mark.parametrize(
+    ("name", "harm"),
+    sample_pairs(["version.npy", "values", "rows.npy", "words.npy", "stepskeys.npy"], ["short", "other", "empty", "gone"]),
+)
 def test_a_damaged_state_is_refused(checkpoint: Path, tmp_path: Path, name: str, harm: str) -> None:
     shutil.copytree(checkpoint, tmp_path, dirs_exist_ok=True)
     path = tmp_path / "exploration" / name

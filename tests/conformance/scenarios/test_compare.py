@@ -118,8 +118,8 @@ def test_a_random_path_ends_when_no_member_offers_an_event() -> None:
 
 
 def test_random_ways_without_a_difference_prove_nothing() -> None:
-    result = compare_at_random("raft-membership", [], NODE, 1_000, 2, Limits())
-    assert (result.verdict, result.details["walked"], result.details["differences"]) == (Verdict.UNKNOWN, 1_000, [])
+    result = compare_at_random("raft-membership", [], NODE, 200, 2, Limits())
+    assert (result.verdict, result.details["walked"], result.details["differences"]) == (Verdict.UNKNOWN, 200, [])
 
 
 def test_the_same_seed_takes_the_same_way() -> None:

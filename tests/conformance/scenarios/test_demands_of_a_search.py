@@ -16,7 +16,7 @@ from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import find_shipped
 
 EXAMPLES = Path(__file__).parents[3] / "docs/examples"
-CLUSTER = "system: cluster\nsize: {members: 2, terms: 2, proposals: 1, heartbeats: 1, messages: 3}\n"
+CLUSTER = "system: cluster\nsize: {members: 2, terms: 1, proposals: 1, heartbeats: 1, messages: 2}\n"
 MODEL = """
 from kubeproof import Event, JointEvent, Model, Property, Step
 

@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from tests.commands import run
 from tests.recorded import EXTERNAL, TESTDATA, skip_without
+from tests.sampling import sample, sample_first
 from tests.timing import expire_after
 
 ROOT = Path(__file__).parents[3]
@@ -61,7 +62,7 @@ def test_what_ships_happens_again(path: Path) -> None:
     assert details == {"events": events, "line": None, "steps": None, "evidence": []} | verdicts
 
 
-@pytest.mark.parametrize("seed", range(1, 9))
+@pytest.mark.parametrize("seed", sample(range(1, 9), [1, 2, 3]))
 def test_varied_runs_happen_again(tmp_path: Path, seed: int) -> None:
     plan, out = draw_plan(seed, 700), str(tmp_path / "run.ndjson")
     run_plan(plan, Limits(), out)
@@ -100,15 +101,15 @@ def test_counterexamples_happen_again(counterexample: Callable[[str], Path], nam
 
 
 @pytest.mark.long
-def test_counterexamples_happen_again_in_another_process(counterexample: Callable[[str], Path]) -> None:
+@pytest.mark.parametrize("hash_seed", sample_first(["4242", "0"]))
+def test_counterexamples_happen_again_in_another_process(counterexample: Callable[[str], Path], hash_seed: str) -> None:
     program = Path(sys.executable).with_name("kubeproof")
-    for hash_seed in ("0", "4242"):
-        command = [str(program), "replay", "--json", *(str(counterexample(name)) for name in INSTALLED)]
-        environment = os.environ | {"PYTHONHASHSEED": hash_seed}
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr
-        answers = [json.loads(line) for line in done.stdout.splitlines()]
-        assert [answer["verdict"] for answer in answers] == ["holds"] * len(INSTALLED)
+    command = [str(program), "replay", "--json", *(str(counterexample(name)) for name in INSTALLED)]
+    environment = os.environ | {"PYTHONHASHSEED": hash_seed}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    answers = [json.loads(line) for line in done.stdout.splitlines()]
+    assert [answer["verdict"] for answer in answers] == ["holds"] * len(INSTALLED)
 
 
 def written(folder: Path, lines: list[bytes]) -> Result:
@@ -407,11 +408,12 @@ def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None
 
 
 @pytest.mark.long
-def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
+@pytest.mark.parametrize("count", sample_first([100, 300]))
+def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path], count: int) -> None:
     draw = random.Random(7)
     sources = [LINES[:60], (ROOT / "traces" / "bad-vote-not-stored.ndjson").read_bytes().splitlines()]
     sources += [path.read_bytes().splitlines() for path in map(counterexample, INSTALLED)]
-    for _ in range(300):
+    for _ in range(count):
         lines = list(draw.choice(sources))
         at = draw.choice((0, draw.randrange(len(lines))))
         line = bytearray(lines[at])

@@ -71,8 +71,8 @@ def compare(seed):
 @pytest.mark.parametrize(
     "seeds",
     [
-        pytest.param(range(6), marks=pytest.mark.long, id="0"),
-        pytest.param(range(6, 100), marks=pytest.mark.slow, id="6"),
+        pytest.param(range(4), marks=pytest.mark.long, id="0"),
+        pytest.param(range(4, 100), marks=pytest.mark.slow, id="4"),
         *[pytest.param(range(first, first + 100), marks=pytest.mark.slow, id=str(first)) for first in range(100, 2000, 100)],
     ],
 )

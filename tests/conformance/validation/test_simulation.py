@@ -1,6 +1,7 @@
 """Random runs of a specification are runs of it, in both formats, and depend only on the seed."""
 
 import json
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -8,10 +9,10 @@ import pytest
 import kubeproof
 from kubeproof.models import catalogue
 from tests import commands
-from tests.sampling import sample
 
 TUTORIAL = Path(__file__).parents[3] / "docs/examples"
 FENCING = str(TUTORIAL / "fencing.py")
+IN_CI = {("election", ".ndjson"), ("api", ".itf.json"), ("job", ".ndjson"), ("availability", ".itf.json")}
 
 
 def test_a_run_obeys_the_protocol_as_plain_python_has_it(tmp_path):
@@ -38,8 +39,13 @@ def test_the_seed_decides_the_file(tmp_path):
     assert (tmp_path / "a").read_text() == (tmp_path / "b").read_text() != (tmp_path / "c").read_text()
 
 
-@pytest.mark.parametrize("suffix", [".ndjson", ".itf.json"])
-@pytest.mark.parametrize("name", sample(catalogue.NAMES, ["election", "api", "job", "availability"]))
+@pytest.mark.parametrize(
+    ("name", "suffix"),
+    [
+        pytest.param(*case, marks=() if case in IN_CI else pytest.mark.slow)
+        for case in product(catalogue.NAMES, [".ndjson", ".itf.json"])
+    ],
+)
 def test_check_accepts_a_simulated_run(tmp_path, name, suffix):
     out = tmp_path / f"run{suffix}"
     assert kubeproof.simulate(spec=name, events=40, out=out).holds

@@ -31,6 +31,7 @@ from tests.conformance.designs.checker.audit_logs import (
     own,
     write_log,
 )
+from tests.sampling import sample_first
 
 DESIGNS = Path(__file__).parents[4] / "docs/examples/designs"
 SENDERS = {Actor.CONTROLLER: OPERATOR, Actor.USER: USER, Actor.COLLECTOR: COLLECTOR}
@@ -158,7 +159,7 @@ def check(found, events, folder):
     return decide(trace.account)
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", sample_first(range(2)))
 def test_a_run_of_the_design_holds_and_less_of_it_is_never_violated(found, seed, tmp_path):
     random = Random(seed)
     history = make_run(found.design, random, 20)

@@ -27,6 +27,7 @@ from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.times import timestamp
 from tests.conformance.designs.exploration import expiry
+from tests.sampling import sample
 
 SHIPPED = Path(__file__).parents[4] / "models" / "designs"
 HEAD = 'from kubeproof.spec import Design, Name\ndesign = Design("own", sender="system:serviceaccount:kube-system:{}")\n'
@@ -254,7 +255,12 @@ def normalize(objects):
     return sorted(texts)
 
 
-@pytest.mark.parametrize("name", ["cron_jobs", "pod_collection", "autoscaler", "volume_protection", "role_aggregation"])
+@pytest.mark.parametrize(
+    "name",
+    sample(
+        ["cron_jobs", "pod_collection", "autoscaler", "volume_protection", "role_aggregation"], ["cron_jobs", "pod_collection"]
+    ),
+)
 def test_paths_without_faults_end_with_the_objects_of_the_unreduced_reference(name):
     system = build(SHIPPED / f"{name}.py", steps=2, waits=1, faults=0).system
     paths = [path for path in list_paths(system, *system.initial()) if path and Cause.COLLECTOR not in [m.name for m in path]]
