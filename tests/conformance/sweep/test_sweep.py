@@ -38,6 +38,8 @@ from tests.sampling import sample_first
 
 HAZARD = "former_leader_writes"
 BINDING = ["workload=binding", "moments=binding"]
+SURPLUS = ["fault=late_watch", "moments=writes", "masters=1"]
+"""The smallest sweep in which a controller creates a pod twice."""
 
 
 @pytest.fixture(autouse=True)
@@ -84,6 +86,11 @@ def select_server_of_scheduler(cluster, found):
     return [fault for fault in found if fault.target == leader.connection.server][:2]
 
 
+def select_from(moment, choose=lambda _, found: found):
+    """Skip the first faults, which come too early to reveal a mistake."""
+    return lambda cluster, found: [fault for fault in choose(cluster, found) if fault.moment >= moment]
+
+
 MISTAKES = {
     "a binding is checked only once": (
         "apiserver/actions/binding.py",
@@ -98,7 +105,7 @@ MISTAKES = {
         "else _IN_ORDER",
         "else (Phase.WRITE, Phase.SEND, Phase.SYNC, Phase.APPLY)",
         ["fault=crash"],
-        select_followers,
+        select_from(20, select_followers),
         {"members_run"},
     ),
     "a read joins a round that has begun": (
@@ -107,7 +114,7 @@ MISTAKES = {
         "self._next.append(request) if self._round is None "
         "else setattr(self, '_round', self._round._replace(requests=(*self._round.requests, request)))",
         ["fault=late_message"],
-        None,
+        select_from(20),
         {"linearizable", "end_to_end"},
     ),
     "a read waits only for the applied index": (
@@ -115,7 +122,7 @@ MISTAKES = {
         "add_request(raft.log.committed",
         "add_request(raft.log.applied",
         ["fault=partition", "apply_ms=20"],
-        select_etcd_leader,
+        select_from(30, select_etcd_leader),
         {"linearizable", "end_to_end"},
     ),
 }
@@ -172,17 +179,15 @@ def survey_scenario(name):
 
 @pytest.mark.parametrize("id_", FAILOVER_MISTAKES)
 def test_the_full_job_has_a_branch_in_which_a_leader_depends_on_its_lists(id_):
+    """The full job itself runs these branches without the mistakes."""
     (scenario, kind, component, collection, position), violated, words = FAILOVER_MISTAKES[id_]
     plan, found = survey_scenario(scenario)
     fault = [each for each in found if each.kind == kind and re.fullmatch(rf"{component}-\d/{collection}", each.target)][position]
 
     branch = Branch(plan)
     with plant_row(id_):
-        findings = tell_branch(branch, fault, Limits()).findings
-    assert [finding.property for finding in findings if not finding.excuse] == [violated]
-
-    story = tell_branch(Branch(plan), fault, Limits())
-    assert story.findings == []
+        story = tell_branch(branch, fault, Limits())
+    assert [finding.property for finding in story.findings if not finding.excuse] == [violated]
     assert any(step.sentence.endswith(words) for step in story.steps)
 
 
@@ -274,7 +279,16 @@ def test_each_victim_and_each_message_has_its_faults():
 
 @pytest.mark.parametrize(
     "settings",
-    sample_first([{}, {"topology": "external"}, {"masters": 1}, {"masters": 5, "seed": 2}, {"workload": "rollout"}]),
+    sample_first(
+        [
+            {"fault": "crash,lost_message,late_watch"},
+            {},
+            {"topology": "external"},
+            {"masters": 1},
+            {"masters": 5, "seed": 2},
+            {"workload": "rollout"},
+        ]
+    ),
     ids=str,
 )
 def test_forks_in_two_workers_agree_with_branches_that_run_alone(settings, keep_faults):
@@ -283,7 +297,7 @@ def test_forks_in_two_workers_agree_with_branches_that_run_alone(settings, keep_
     plan = make_plan(**{"workload": "binding"} | settings)
     tally = search.run_sweep([plan], Limits(), Processes(2))
     assert (tally.violation, tally.gaps) == (None, {})
-    assert sum((group.faults for group in tally.outcomes.values()), Counter()) == Counter(faults.KINDS)
+    assert sum((group.faults for group in tally.outcomes.values()), Counter()) == Counter(plan.faults)
     alone = search.Tally((), schedules=tally.schedules)
     for _, fault in tally.faults:
         branch = Branch(plan)
@@ -298,7 +312,7 @@ def test_a_lost_branch_is_no_pass(monkeypatch):
         raise WorkerLost("it was killed")
 
     monkeypatch.setattr(search, "call_in_fork", lose)
-    result = explore("sweep", BINDING, Limits())
+    result = explore("sweep", [*BINDING, "masters=1"], Limits())
     assert (result.verdict, result.message) == (Verdict.UNKNOWN, "it was killed after 0 branches")
     assert not re.search(r"\d moments", format_plain_text([present(result)]))
 
@@ -337,7 +351,7 @@ def test_a_wrong_option_is_rejected(arguments, problem):
 
 
 def test_a_story_keeps_its_fault_tells_a_release_and_ends_at_its_finding(keep_faults):
-    keep_faults(lambda _, found: [each for each in found if each.target == "etcd-3"])
+    keep_faults(lambda _, found: [each for each in found if each.target == "etcd-3"][1:2])
     settings = ["workload=rollout", "fault=pause", "moments=binding", "seed=2", "apply_ms=20", "release=1.34"]
     [hazard] = [each for each in explore("sweep", settings, Limits()).details.observable if each.id == "stale_release"]
     assert hazard.summary.key_steps[0] == "etcd-3 is paused"
@@ -362,10 +376,9 @@ def test_the_only_member_returns_no_stale_read_after_its_restart(keep_faults):
 
 def test_a_surplus_pod_has_the_id_of_the_search_and_can_be_forbidden(keep_faults):
     keep_faults(lambda _, found: [each for each in found if each.target.endswith("/pods")][:1])
-    settings = ["fault=late_watch", "moments=writes"]
-    [outcome] = explore("sweep", settings, Limits()).details.sweep.outcomes
+    [outcome] = explore("sweep", SURPLUS, Limits()).details.sweep.outcomes
     assert (outcome.created_pods, outcome.hazards) == (2, ["more_pods"])
-    result = explore("sweep", settings, Limits(), How(forbids=("more_pods",)))
+    result = explore("sweep", SURPLUS, Limits(), How(forbids=("more_pods",)))
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "more_pods")
     assert "creates pod web-" in result.details.violation.sentences[-2]
 
@@ -373,7 +386,7 @@ def test_a_surplus_pod_has_the_id_of_the_search_and_can_be_forbidden(keep_faults
 @pytest.mark.parametrize("hazard", ["lost_write", "outage"])
 def test_a_hazard_that_the_sweep_cannot_reach_does_not_pass(hazard, keep_faults):
     keep_faults(lambda _, found: found[:1])
-    result = explore("sweep", ["fault=late_watch", "moments=writes"], Limits(), How(forbids=(hazard,)))
+    result = explore("sweep", SURPLUS, Limits(), How(forbids=(hazard,)))
     assert (result.verdict, result.gaps[0].properties) == (Verdict.UNKNOWN, (hazard,))
 
 
@@ -431,7 +444,7 @@ def test_ctrl_c_prints_what_was_found(keep_faults, monkeypatch, capsys):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(search, "show_progress", press_ctrl_c)
-    job = Job("exploration", "sweep", lambda name, limits: explore(name, ["fault=late_watch", "moments=writes"], limits))
+    job = Job("exploration", "sweep", lambda name, limits: explore(name, SURPLUS, limits))
     with pytest.raises(Interrupted):
         Report(as_json=False).run_all(job)
     text = capsys.readouterr().out

@@ -10,6 +10,8 @@ from kubeproof.conformance.scenarios.explore import How
 from kubeproof.conformance.sweep.branch import Branch
 
 ZONES = {"a": {"control-plane": 3, "workers": 2}}
+SMALL = {"zones": {"a": {"control-plane": 1, "workers": 1}}}
+"""A description for the tests that need no failover. Its branches cost about half as much."""
 
 
 def make_workload(kind, pod=(), name="web", namespace="default", **spec):

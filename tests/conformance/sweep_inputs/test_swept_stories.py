@@ -5,7 +5,7 @@ import pytest
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests import commands
-from tests.conformance.sweep_inputs.sweeping import format_text, list_hazards, make_workload
+from tests.conformance.sweep_inputs.sweeping import SMALL, format_text, list_hazards, make_workload
 from tests.sampling import sample_first
 
 MANAGER = "kube-controller-manager"
@@ -65,21 +65,30 @@ def test_only_a_statefulset_keeps_its_pod_on_a_lost_node(kind, hazards, sweeper)
     assert (result.verdict, list_hazards(result)) == (Verdict.HOLDS, hazards)
 
 
+@pytest.fixture
+def impatient(monkeypatch):
+    """A cluster gets ten seconds to recover, besides the time that its own timers need."""
+    monkeypatch.setattr("kubeproof.conformance.sweep.branch.QUIET_WITHIN_MS", 10_000)
+
+
+@pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("verb", sample_first(["isolate", "lose"]))
 def test_a_cluster_without_a_scheduler_never_finishes(verb, sweeper):
     sweeper.choose = lambda found: found[:1]
-    result = sweeper.play([{verb: "kube-scheduler on control-plane"}])
+    result = sweeper.play([{verb: "kube-scheduler on control-plane"}], **SMALL)
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "convergence")
 
 
+@pytest.mark.usefixtures("impatient")
 def test_clients_stay_with_a_server_that_fails_requests_and_passes_its_checks(sweeper):
     step = {"errors": "kube-apiserver on cp-1", "checks": "pass"}
-    result = sweeper.sweep(description={"stories": {"story": [step]}}, forbid=["stuck_clients"])
+    flags = {"etcd": {"heartbeat-interval": 1000, "election-timeout": 5000}}  # An idle cluster does little else.
+    result = sweeper.sweep(description={"stories": {"story": [step]}, "flags": flags}, forbid=["stuck_clients"])
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "stuck_clients")
 
 
 def test_a_pass_names_the_operators_and_the_shutdown_that_it_lacks(sweeper):
-    result = sweeper.play([{"restart": "kube-apiserver on cp-1"}], operators={"billing": {}})
+    result = sweeper.play([{"restart": "kube-apiserver on cp-1"}], operators={"billing": {}}, **SMALL)
     assert result.verdict is Verdict.HOLDS
     assert "a sweep does not check `operators`" in format_text(result)
     assert "an API server ends its watches at SIGTERM" in format_text(result)
@@ -104,11 +113,12 @@ def test_other_control_planes_raise_no_alarm(description, step, sweeper):
 
 def test_a_story_says_that_it_has_hit_a_node_without_pods(sweeper):
     pinned = make_workload("ReplicaSet", {"nodeSelector": {"kubernetes.io/hostname": "worker-2"}}, replicas=1)
-    assert "no pod runs on worker-1; a story can hit worker-2" in format_text(sweeper.play([{"lose": "worker-1"}], [pinned]))
+    result = sweeper.play([{"lose": "worker-1"}], [pinned], zones={"a": {"control-plane": 1, "workers": 2}})
+    assert "no pod runs on worker-1; a story can hit worker-2" in format_text(result)
 
 
 def test_a_story_that_changes_nothing_is_not_survived(sweeper):
-    result = sweeper.play([{"pause": "kubelet on cp-1", "for": "10ms"}])
+    result = sweeper.play([{"pause": "kubelet on cp-1", "for": "10ms"}], **SMALL)
     assert (result.verdict, [each.is_unchanged for each in result.details.sweep.outcomes]) == (Verdict.UNKNOWN, [True])
 
 

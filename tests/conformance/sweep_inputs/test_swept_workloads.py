@@ -12,7 +12,7 @@ from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.sweep import work
 from kubeproof.impl.client.requests import merge
 from kubeproof.impl.controllers.daemon_update import Changes
-from tests.conformance.sweep_inputs.sweeping import format_text, make_object, make_workload, spread
+from tests.conformance.sweep_inputs.sweeping import SMALL, format_text, make_object, make_workload, spread
 from tests.sampling import sample_first
 
 SELECTOR = {"matchLabels": {"app": "web"}}
@@ -104,21 +104,21 @@ def test_a_violated_invariant_has_a_story_that_replays_without_the_files_and_the
     objects = [make_workload("ReplicaSet", {"containers": [container]}, replicas=1)]
     sweeper.choose = lambda found: [fault for fault in found if fault.target.endswith("/pods")]
     invariant = 'few=objects("pods").filter(p, !has(p.metadata.deletionTimestamp)).size() <= 1'
-    result = sweeper.sweep(objects, settings=["fault=late_watch"], always=[invariant])
+    result = sweeper.sweep(objects, SMALL, ["fault=late_watch"], always=[invariant])
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "few")
     assert "creates pod web-" in result.details.violation.sentences[-2]
     assert "swordfish" not in Path(result.details.counterexample).read_text()
-    (sweeper.folder / "app.yaml").unlink()
+    for name in "app.yaml", "cluster.yaml":
+        (sweeper.folder / name).unlink()
     assert replay(result.details.counterexample, Limits()).details.reproduced.property == "few"
 
 
 def test_an_eventual_invariant_is_checked_only_at_the_end(sweeper):
     ready = 'objects("replicasets").all(r, r.status.readyReplicas == 1)'
     assert (
-        sweeper.sweep(ONE_POD, settings=["fault=late_watch"], eventually=[f"ready={ready}"]).details.properties["ready"]
-        == "holds"
+        sweeper.sweep(ONE_POD, SMALL, ["fault=late_watch"], eventually=[f"ready={ready}"]).details.properties["ready"] == "holds"
     )
-    assert sweeper.sweep(ONE_POD, settings=["fault=late_watch"], always=[f"ready={ready}"]).property == "ready"
+    assert sweeper.sweep(ONE_POD, SMALL, ["fault=late_watch"], always=[f"ready={ready}"]).property == "ready"
 
 
 def test_the_invariants_of_the_configuration_are_checked(sweeper, monkeypatch):
@@ -126,7 +126,7 @@ def test_the_invariants_of_the_configuration_are_checked(sweeper, monkeypatch):
     Path("kubeproof.toml").write_text(
         """invariants.empty = 'objects("pods").size() == 0'\naccept = [{property = "empty", reason = "rare", if_slow = true}]\n"""
     )
-    result = sweeper.sweep(ONE_POD, settings=["fault=late_watch"])
+    result = sweeper.sweep(ONE_POD, SMALL, ["fault=late_watch"])
     assert (result.verdict, result.property) == (Verdict.VIOLATED, "empty")
     assert any("`if_slow` does not excuse a violation of empty" in text for text in result.details.sweep.assumptions)
 
@@ -178,7 +178,7 @@ def test_a_rollout_without_a_node_for_its_new_pod_has_the_reason_of_the_schedule
     monkeypatch.setattr("kubeproof.conformance.sweep.branch.QUIET_WITHIN_MS", 0)
     monkeypatch.setattr("kubeproof.conformance.sweep.branch.Branch._run_until.__defaults__", (10_000,))
     workload = make_workload("Deployment", {"affinity": {"podAntiAffinity": APART}}, replicas=1)
-    result = sweeper.sweep([workload], {"zones": {"a": {"control-plane": 1, "workers": 1}}}, settings=["workload=rollout"])
+    result = sweeper.sweep([workload], SMALL, ["workload=rollout"])
     assert result.verdict is Verdict.UNKNOWN
     assert "1 of 1 pods ready, and 1 surplus pod; pod web-" in result.message
     assert "didn't match pod anti-affinity rules" in result.message
