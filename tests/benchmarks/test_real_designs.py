@@ -33,7 +33,7 @@ def test_each_property_is_violated(name):
     assert runs.keys() >= {*outline.properties}
 
 
-@pytest.mark.parametrize("name", sample(CHANGED, quick=["jobset"]))
+@pytest.mark.parametrize("name", sample(CHANGED, quick=["metacontroller"]))
 def test_a_violated_property_is_proven_with_preconditions_in_several_writes(name):
     outline, runs = refute(name)
     (claim,) = outline.properties

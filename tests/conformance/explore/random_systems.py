@@ -6,6 +6,8 @@ from itertools import permutations, product
 from random import Random
 from typing import Any, NamedTuple
 
+import pytest
+from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec import Struct
 
@@ -17,6 +19,7 @@ from kubeproof.conformance.explore.plain import (
     make_initial_state,
 )
 from kubeproof.conformance.explore.system import Costs, Event, JointEvent, Message, Model, Network, Step, Symmetry
+from tests.sampling import sample_first
 
 STATES = 4
 BODIES = 3
@@ -357,3 +360,16 @@ def renamed(state: GlobalState, permutation: tuple[int, ...]) -> GlobalState:
 def without_symmetry(model: Model) -> Model:
     """The same, unreduced."""
     return replace(model, symmetry=None)
+
+
+def given_examples(count: int, *strategies: st.SearchStrategy[Any]) -> Callable[[Callable[..., None]], Callable[[int], None]]:
+    """Like `given`, with so many fixed examples each night, and with a third of them in CI."""
+
+    def decorate(test: Callable[..., None]) -> Callable[[int], None]:
+        @pytest.mark.parametrize("examples", sample_first([count // 3, count]))
+        def run(examples: int) -> None:
+            settings(max_examples=examples, derandomize=True)(given(*strategies)(test))()
+
+        return run
+
+    return decorate

@@ -7,7 +7,7 @@ from itertools import combinations, permutations
 from unittest.mock import patch
 
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example
 from hypothesis import strategies as st
 
 from kubeproof.conformance.explore import moves, seen, worker
@@ -23,6 +23,7 @@ from tests.conformance.explore.random_systems import (
     RandomSystem,
     among,
     breaks,
+    given_examples,
     models,
     naive,
     orbits,
@@ -42,8 +43,7 @@ def explored(model: Model, **how: object) -> Exploration:
     return exploration
 
 
-@settings(max_examples=200, derandomize=True, deadline=None)
-@given(models(), st.sampled_from(({}, {"threads": 2}, {"exact": True}, {"numbered": True})))
+@given_examples(200, models(), st.sampled_from(({}, {"threads": 2}, {"exact": True}, {"numbered": True})))
 def test_it_visits_the_same_states(model: Model, how: dict[str, object]) -> None:
     try:
         wanted = naive(model)
@@ -76,8 +76,7 @@ RENAMED = Model(
 )
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
-@given(st.one_of(models(), symmetric_models()).map(with_single_steps), st.integers(1, 2))
+@given_examples(100, st.one_of(models(), symmetric_models()).map(with_single_steps), st.integers(1, 2))
 @example(FULL, 1)
 @example(RENAMED, 1)
 def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model, threads: int) -> None:
@@ -90,8 +89,7 @@ def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model,
     assert found.coverage() == wanted.coverage()
 
 
-@settings(max_examples=50, derandomize=True, deadline=None)
-@given(models(), st.integers(1, 2))
+@given_examples(50, models(), st.integers(1, 2))
 def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int) -> None:
     try:
         wanted = naive(model)
@@ -102,8 +100,7 @@ def test_shortened_fingerprints_find_the_same_states(model: Model, threads: int)
     assert (found.levels, found.generated, found.outside, found.ends) == wanted[:4]
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
-@given(models())
+@given_examples(100, models())
 def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -> None:
     try:
         states = naive(model).states
@@ -120,8 +117,7 @@ def test_numbered_states_and_edges_are_those_of_the_plain_search(model: Model) -
     )
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
-@given(models(), st.lists(st.integers(0, STATES - 1), min_size=3, max_size=3), st.sampled_from((1, 2)))
+@given_examples(100, models(), st.lists(st.integers(0, STATES - 1), min_size=3, max_size=3), st.sampled_from((1, 2)))
 def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden: list[int], threads: int) -> None:
     bad = repr(tuple(map(value_of(model), forbidden[: len(model.component_names)])))
     model = replace(
@@ -144,8 +140,7 @@ def test_it_finds_the_same_violations_by_a_shortest_way(model: Model, forbidden:
         assert broken_at is None
 
 
-@settings(max_examples=50, derandomize=True, deadline=None)
-@given(models())
+@given_examples(50, models())
 def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Model) -> None:
     asked: set[str] = set()
 
@@ -165,8 +160,7 @@ def test_properties_of_one_two_and_all_components_are_asked_everywhere(model: Mo
         assert asked == {repr(each) for state in states for each in choose(state.locals, chosen)}
 
 
-@settings(max_examples=50, derandomize=True, deadline=None)
-@given(models(), st.integers(0, STATES - 1))
+@given_examples(50, models(), st.integers(0, STATES - 1))
 def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, number: int) -> None:
     last = value_of(model)(number)
     model = replace(model, may_end=lambda *locals_: among(last, locals_))
@@ -187,8 +181,7 @@ def test_a_deadlock_is_a_state_without_successors_that_is_no_end(model: Model, n
         assert not deadlocks
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
-@given(symmetric_models(), st.integers(1, 2))
+@given_examples(100, symmetric_models(), st.integers(1, 2))
 def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
     try:
         plain = naive(without_symmetry(model))
@@ -199,8 +192,7 @@ def test_of_each_orbit_one_state_is_visited(model: Model, threads: int) -> None:
     assert found.depth == len(plain.levels) - 1
 
 
-@settings(max_examples=75, derandomize=True, deadline=None)
-@given(symmetric_models(), st.integers(0, 2), st.integers(1, 3))
+@given_examples(75, symmetric_models(), st.integers(0, 2), st.integers(1, 3))
 def test_reduced_and_unreduced_verdicts_agree(model: Model, number: int, many: int) -> None:
     def few(*locals_: object) -> bool:
         there = [local for local in locals_ if isinstance(local, tuple) and local[0] == number]

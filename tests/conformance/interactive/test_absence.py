@@ -17,6 +17,7 @@ from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.systems.kubernetes.failover_model.reference_calls.sharing import Sharing
 from kubeproof.conformance.systems.kubernetes.failover_model.transitions import faults
 from tests.commands import ROOT
+from tests.sampling import sample_first
 
 ALL_FAULTS = f"fault={','.join(faults.KINDS)}"
 
@@ -151,6 +152,8 @@ def test_the_reduced_searches_report_their_progress_and_obey_the_limit(monkeypat
 
 
 @pytest.mark.long
-def test_the_example_has_no_stranded_pod_within_a_tenth_of_the_limit():
-    scenario = load_input("failover", [ALL_FAULTS], UserInputs([str(ROOT / "conformance/cli/examples/billing.yaml")]))
+@pytest.mark.parametrize("setting", sample_first(["fault=node", ALL_FAULTS]))
+def test_the_example_has_no_stranded_pod_within_a_tenth_of_the_limit(setting):
+    """Most of the states follow the loss of a node."""
+    scenario = load_input("failover", [setting], UserInputs([str(ROOT / "conformance/cli/examples/billing.yaml")]))
     assert Stepper(scenario).start.find("stranded_pod", states_max=search.STATES_MAX // 10).outcome == "unreachable"
