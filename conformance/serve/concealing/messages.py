@@ -14,7 +14,7 @@ from typing import Any
 
 from kubeproof.conformance.serve.concealing.values import TOKEN_KINDS, WORD_MIN, Values, compact_json
 from kubeproof.conformance.systems.kubernetes.objects.confidential import OMITTED, find_confidential_value
-from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
+from kubeproof.conformance.systems.kubernetes.objects.references import parse_object_reference
 from kubeproof.impl.apiserver.bodies import JSON, PROTOBUF, content_type
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.patches import JSON_PATCH

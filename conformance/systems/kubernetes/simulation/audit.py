@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.systems.kubernetes.objects.references import parse_object_reference
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.times import micro_timestamp
 from kubeproof.impl.control_plane.messages import Call
@@ -56,19 +57,3 @@ def derive_audit_verb(request: Request, *, has_name: bool) -> str:
             return "watch"
         return "get" if has_name else "list"
     return VERBS.get(request.method) or ("delete" if has_name else "deletecollection")
-
-
-def parse_object_reference(path: str) -> dict[str, str]:
-    """Parse /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE. Return {} for a path without a resource."""
-    parts = path.strip("/").split("/")
-    parts_min = 4 if parts[0] == "apis" else 3  # The core group, under /api, has no name.
-    if parts[0] not in ("api", "apis") or len(parts) < parts_min:
-        return {}
-    group = parts[1] if parts[0] == "apis" else ""
-    version, *rest = parts[2:] if group else parts[1:]
-    found = {"apiGroup": group, "apiVersion": version} if group else {"apiVersion": version}
-    # `finalize` and `status` are subresources of the Namespace itself, not resources within it.
-    if rest[0] == "namespaces" and len(rest) > 2 and rest[2] not in ("finalize", "status"):
-        found["namespace"] = rest[1]
-        rest = rest[2:]
-    return found | dict(zip(("resource", "name", "subresource"), rest, strict=False))

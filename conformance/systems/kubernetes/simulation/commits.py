@@ -11,8 +11,8 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, labels, name, namespace
+from kubeproof.conformance.systems.kubernetes.objects.references import parse_object_reference
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
 from kubeproof.impl.apiserver.messages import Request
 
 Key = tuple[str, str]

@@ -25,9 +25,9 @@ import msgspec
 
 from kubeproof.conformance.refinement.judge import NotAllowed
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, finalizers
+from kubeproof.conformance.systems.kubernetes.objects.references import parse_object_reference
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST
 from kubeproof.conformance.systems.kubernetes.refinement.end_to_end import Content
-from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
 from kubeproof.conformance.systems.kubernetes.simulation.following.tally import Tally
 from kubeproof.conformance.systems.kubernetes.simulation.following.transactions import (
     PREFIX,

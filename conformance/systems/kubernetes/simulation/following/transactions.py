@@ -3,10 +3,10 @@
 from dataclasses import dataclass
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
+from kubeproof.conformance.systems.kubernetes.objects.references import parse_object_reference
 from kubeproof.conformance.systems.kubernetes.objects.writes import NO_REQUEST, Write
 from kubeproof.conformance.systems.kubernetes.refinement.api import UPDATES
 from kubeproof.conformance.systems.kubernetes.refinement.end_to_end import is_in_background, read_options
-from kubeproof.conformance.systems.kubernetes.simulation.audit import parse_object_reference
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.store.records import KeyValue
 from kubeproof.impl.store.requests import Compare, CompareTarget, DeleteRangeRequest, PutRequest, TxnRequest
