@@ -2,6 +2,7 @@
 
 import shutil
 import sys
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -47,10 +48,17 @@ def check_fork(bug, name, plan, test):
     return check_component(plan, ComponentUnderTest(component, command), Options(replay=test, jobs=1), Limits())
 
 
+@cache
+def find_bug(bug):
+    """Return the result of the test that shows a bug, and the keys that would accept it."""
+    with accept_keys(()) as found:
+        return check_fork(bug, *BUGS[bug][0]), found
+
+
 @pytest.mark.parametrize("bug", sample(BUGS, ["ExceededSurge", "ResetVictim"]))
 def test_a_fork_with_a_bug_is_violated(bug):
-    test, properties = BUGS[bug]
-    result = check_fork(bug, *test)
+    _, properties = BUGS[bug]
+    result, _ = find_bug(bug)
     assert result.verdict is Verdict.VIOLATED, result.message
     assert properties <= {name for name, verdict in result.details["properties"].items() if verdict == Verdict.VIOLATED}
 
@@ -73,8 +81,8 @@ def test_the_release_holds_behind_the_same_proxy(test):
 
 
 def test_an_accepted_bug_neither_fails_nor_holds():
-    with accept_keys(()) as found:
-        assert check_fork("ExceededSurge", *ROLLOUT).verdict is Verdict.VIOLATED
+    unaccepted, found = find_bug("ExceededSurge")
+    assert unaccepted.verdict is Verdict.VIOLATED
     with accept_keys(found):
         result = check_fork("ExceededSurge", *ROLLOUT)
     assert result.verdict is Verdict.HOLDS, (result.message, found)

@@ -3,12 +3,13 @@
 import json
 import shlex
 import shutil
-import subprocess
-import sys
 from xml.etree import ElementTree
 
 import pytest
+from click.testing import CliRunner
 
+from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.operators.harness.inputs import EVENTS
 from tests.blocks import read_block
 from tests.conformance.conform.releases import find_manager
@@ -22,11 +23,15 @@ WITHOUT_RACES = f"^(?!fail-read|next-step|touch|.*batch|lease-|{'|'.join(EVENTS)
 def conform(component, *arguments):
     if not shutil.which(f"kube-{component}"):
         pytest.skip(f"no kube-{component}: install kubernetes-server from conda-forge")
-    # A whole campaign may take longer than tests.commands.run waits.
-    command = [sys.executable, "-m", "kubeproof", "conform", component, "--json", *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    done = CliRunner().invoke(cli, ["conform", component, "--json", *arguments], standalone_mode=False, catch_exceptions=False)
     assert done.stdout, done.stderr
     return json.loads(done.stdout)
+
+
+@pytest.fixture
+def one_run_without_faults(monkeypatch):
+    """Further ones would only confirm the points of faults."""
+    monkeypatch.setattr(campaign, "FAULT_FREE_RUNS", 1)
 
 
 @pytest.mark.slow
@@ -70,6 +75,7 @@ def test_a_standby_of_a_release_takes_over(component, plan):
     assert (result["properties"]["one_leader"], result["properties"]["standby_takes_over"]) == ("holds", "holds")
 
 
+@pytest.mark.usefixtures("one_run_without_faults")
 def test_the_example_of_the_manual_finds_the_deleted_claim():
     arguments = read_block("docs/conform-components.md", "--forbid").removeprefix("kubeproof conform ")
     narrowed = [f"{word} 1.*statefulsets" if word == "^freeze" else word for word in shlex.split(arguments)]
@@ -120,6 +126,7 @@ def test_a_step_can_race_with_a_request_of_a_component():
         ("scheduler", "devices", "pods_with_free_devices_are_bound"),
     ],
 )
+@pytest.mark.usefixtures("one_run_without_faults")
 def test_a_release_keeps_what_a_plan_is_about(component, plan, checked):
     result = conform(component, plan, "--replay", "no fault")
     assert (result["verdict"], result["properties"][checked]) == ("holds", "holds"), result["message"]

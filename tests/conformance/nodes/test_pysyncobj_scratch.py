@@ -1,5 +1,6 @@
 """Ways of PySyncObj taken again from scratch, handed over and over TCP: they come to the same, or it is told what does not."""
 
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -51,9 +52,16 @@ def test_it_needs_what_it_has(setting: str) -> None:
 # ---- teeth
 
 
-def way_of(name: str) -> tuple[Model, PySyncObj, Way]:
+@cache
+def search(name: str) -> tuple[Model, Way]:
     model = load(name).model()
-    return model, node_of(model), shortest(model, Limits())[1]
+    return model, shortest(model, Limits())[1]
+
+
+def way_of(name: str) -> tuple[Model, PySyncObj, Way]:
+    """The way is a copy, which a test may change."""
+    model, way = search(name)
+    return model, node_of(model), [*way]
 
 
 def node_of(model: Model) -> PySyncObj:

@@ -1,13 +1,13 @@
 """`kubeproof serve --authorization`, and the warnings in the server's log."""
 
 import json
-import subprocess
 from pathlib import Path
 
 import pytest
 
+from tests import commands
 from tests.conformance.serve.cluster import Cluster
-from tests.conformance.serve.server import PROGRAM, served
+from tests.conformance.serve.server import served
 from tests.timing import TIMEOUT_S, wait_until
 
 pytest.importorskip("uvicorn")
@@ -41,7 +41,7 @@ def test_roles_are_enforced_and_the_run_holds(tmp_path: Path, options: tuple[str
 
         wait_until(lambda: code(MAPS) == 200)  # until the role is aggregated
         assert code(f"{RBAC}/roles") == 403
-    assert subprocess.run([PROGRAM, command, run], capture_output=True, check=False).returncode == 0
+    assert commands.run([command, str(run)]).returncode == 0
 
 
 def test_each_own_warning_is_logged_once(tmp_path: Path) -> None:

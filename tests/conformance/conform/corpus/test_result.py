@@ -4,6 +4,7 @@ import gzip
 import json
 import shlex
 from collections import Counter
+from copy import deepcopy
 
 import pytest
 from click.testing import CliRunner
@@ -20,7 +21,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
-from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described
 from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case, write_program
@@ -36,12 +37,31 @@ MISSING, SURPLUS = "missing", "surplus"
 LOSSES = {LATE: recorder.Loss.LATE, CRASH: recorder.Loss.BATCH, NO_START: recorder.Loss.NO_START}
 
 
+PLAYED = {}
+COMPARED = {}
+"""The tests repeat a few runs hundreds of times, so the reference plays each case once, and is compared with each run once."""
+
+
+def play_once(case, release):
+    key = repr(case), release
+    if key not in PLAYED:
+        PLAYED[key] = [*play(case, release)]
+    return deepcopy(PLAYED[key])
+
+
+def compare_once(recording, release):
+    key = repr(recording), release, reference.WRITES_MAX
+    if key not in COMPARED:
+        COMPARED[key] = compare_with_reference(recording, release)
+    return COMPARED[key]
+
+
 def record(case, field=AGREES, release=result.RECORDED):
     """Return the reference's run, in which a field of the workload's status is 7, or the number after `=`.
 
     After `Event `, the last step has that. With MISSING or SURPLUS, a pod is.
     """
-    observations = [*play(case, release)]
+    observations = play_once(case, release)
     if field.startswith("Event "):
         observations[-1].events.append(field.removeprefix("Event "))
     elif field in (MISSING, SURPLUS):
@@ -57,6 +77,7 @@ def record(case, field=AGREES, release=result.RECORDED):
 @pytest.fixture(autouse=True)
 def small_corpus(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("kubeproof.conformance.conform.corpus.trial.compare_with_reference", compare_once)
     monkeypatch.setattr(files, "SHIPPED", tmp_path / "shipped")
     for family in ("replicaset", "deployment"):
         files.write_shipped(family, [record(case) for case in CASES if case.family == family], "v1.34.3")

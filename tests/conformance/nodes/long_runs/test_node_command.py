@@ -34,6 +34,10 @@ def shorten() -> None:
     campaign.RUNS_PER_TASK = 2
 
 
+def shrink_nothing() -> None:
+    node_check.HAZARD_STEPS_MAX = node_check.PROBLEM_STEPS_MAX = 0
+
+
 @pytest.mark.essential
 def test_failures_with_one_cause_are_one_problem_that_replays(tmp_path: Path) -> None:
     code, result = explore("--node", "reference", "--walks", "6", *KEEPS_LEADER, "--out", str(tmp_path))
@@ -56,15 +60,15 @@ def test_an_accepted_problem_hides_no_other(tmp_path: Path) -> None:
     file = tmp_path / "known.toml"
     file.write_text('candidate_has_no_leader = "known"\n')
     arguments = "--node", "reference", "--walks", "6", *KEEPS_LEADER, "--accepted", str(file), "--out", str(tmp_path)
-    code, result = explore(*arguments)
+    code, result = explore(*arguments, patches=(shrink_nothing,))
     assert (code, result["accepted_differences"]["accepted"]) == (0, ["candidate_has_no_leader"])
-    code, result = explore(*arguments, "--set", "node.read_served_locally=true")
+    code, result = explore(*arguments, "--set", "node.read_served_locally=true", patches=(shrink_nothing,))
     assert (code, "read_quorum: too few members" in result["accepted_differences"]["new"]) == (1, True)
 
 
 def know_local_reads() -> None:
     hazards.HAZARDS[ETCD.name] = (hazards.Hazard("local_reads", "etcd-raft.md", ("too few members",)),)
-    node_check.HAZARD_STEPS_MAX = node_check.PROBLEM_STEPS_MAX = 0
+    shrink_nothing()
 
 
 def test_a_hazard_is_told_once_and_fails_only_if_it_is_forbidden(tmp_path: Path) -> None:
@@ -176,7 +180,7 @@ def test_a_key_that_a_scenario_leaves_out_is_neither_reported_nor_said_to_hold(w
 
     def judge(key):
         file.write_text(json.dumps({**scenario, "leaves_out": [key, "election_safety"]}))
-        return explore(str(file), *walks, "--out", str(tmp_path))[1]
+        return explore(str(file), *walks, "--jobs", "1", "--out", str(tmp_path), patches=(shrink_nothing,))[1]
 
     assert judge("votes_once: at restart")["properties"]["votes_once"] == "violated"
     assert "votes_once" in judge("votes_once: at MsgVote")["not_judged"]
@@ -238,5 +242,5 @@ def test_a_shipped_library_passes_unless_it_has_a_planted_bug(name: str, tmp_pat
         pytest.skip(reason)
     arguments = "--node", name, "--walks", "8", "--out", str(tmp_path)
     assert explore(*arguments)[0] == 0
-    code, result = explore(*arguments, "--set", "node.vote_not_stored=true")
+    code, result = explore(*arguments, "--set", "node.vote_not_stored=true", patches=(shrink_nothing,))
     assert (code, result["properties"]["votes_once"]) == (1, "violated")
