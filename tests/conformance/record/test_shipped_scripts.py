@@ -7,9 +7,11 @@ import subprocess
 import tomllib
 
 import pytest
+from click.testing import CliRunner
 
 import kubeproof
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.conform import responses
 from kubeproof.conformance.record.kubernetes import cleanup, runner
 from kubeproof.conformance.record.kubernetes.client import Client, HttpResponse
@@ -24,6 +26,7 @@ from kubeproof.conformance.record.kubernetes.story import Line, RequestScript, S
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import Script
 from tests.conformance.serve.server import PROGRAM, served
+from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S, wait_until
 
 pytest.importorskip("uvicorn")
@@ -529,19 +532,24 @@ def test_controllers_hide_the_status_only_of_a_pod_that_can_run(server, tmp_path
 
 
 @pytest.mark.long
-def test_the_whole_default_holds_on_the_reference(tmp_path):
+@pytest.mark.parametrize("stride", sample_first([4, 1]), ids=["every fourth script", "all scripts"])
+def test_the_whole_default_holds_on_the_reference(tmp_path, monkeypatch, stride):
+    scripts, unsent = responses.select_scripts()
+    monkeypatch.setattr(responses, "select_scripts", lambda: (scripts[::stride], {**unsent}))
     collections = ("/api/v1/namespaces", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "/api/v1/nodes", CLASSES)
     out = tmp_path / "answers.ndjson"
     with served(tmp_path, "--api-only", "--authorization", "RBAC") as server:
         before = [list_names(server, path) for path in collections]
-        subprocess.run([PROGRAM, "record", "kubernetes-answers", "--kubeconfig", server.kubeconfig, "--out", out], check=True)
+        words = ["record", "kubernetes-answers", "--kubeconfig", str(server.kubeconfig), "--out", str(out)]
+        done = CliRunner().invoke(cli, words, standalone_mode=False, catch_exceptions=False)
+        assert not done.return_value, done.output
         assert [list_names(server, path) for path in collections] == before
         server.process.kill()  # It has warned of the fields that it only stores.
         server.process.wait()
     outcome = kubeproof.check(out)
     assert outcome.verdict == "holds", outcome.text
     unchecked = {theme for theme, support in list_themes(outcome).items() if support != "conforms"}
-    assert unchecked == responses.select_scripts()[1].keys()
+    assert unchecked == unsent.keys()
 
 
 @pytest.mark.long

@@ -1,8 +1,9 @@
-"""`kubeproof conform elector` with real processes, over TLS and in real time. The commands mostly wait, so all run at once."""
+"""`kubeproof conform elector` with real processes, over TLS and in real time. The commands mostly wait, so they overlap."""
 
 import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 import kubeproof
 from tests.commands import run
 from tests.recorded import EXTERNAL, skip_without
+from tests.sampling import sample
 
 PLANTED = (sys.executable, str(Path(__file__).with_name("planted.py")))
 TRIALS = EXTERNAL / "trials/electors"
@@ -26,6 +28,9 @@ OWN = {
 }
 """For the traits of planted.py, which the recorded trials have too: the tests to run, and the causes to find."""
 FOREIGN = ["none", "no-timeout", "remote-clock", "own-duration", "no-version", "needs-fields", "stale-release"]
+OWN_IN_CI = ["", "no-timeout", "stale-release"]
+"""These need real connections and signals. test_campaigns.py has all traits, in virtual time."""
+FOREIGN_IN_CI = ["remote-clock"]
 
 
 def conform(*arguments):
@@ -34,13 +39,23 @@ def conform(*arguments):
 
 
 @pytest.fixture(scope="module")
-def results():
+def start():
+    """Return a function that starts a command once, and returns its future. Those of CI are already running."""
     commands = {("own", traits): (only, *PLANTED, traits) for traits, (only, _) in OWN.items()}
     if TRIALS.exists():
         for bug in FOREIGN:
             commands["foreign", bug] = OWN[bug.replace("none", "")][0], sys.executable, str(TRIALS / "planted.py"), bug
     with ThreadPoolExecutor(len(commands)) as pool:
-        yield {key: pool.submit(conform, "--only", only, "--", *command) for key, (only, *command) in commands.items()}
+
+        @cache
+        def start(origin, traits):
+            only, *command = commands[origin, traits]
+            return pool.submit(conform, "--only", only, "--", *command)
+
+        for origin, traits in commands:
+            if traits in (OWN_IN_CI if origin == "own" else FOREIGN_IN_CI):
+                start(origin, traits)
+        yield start
 
 
 def assert_causes(outcome, causes):
@@ -53,16 +68,16 @@ def assert_causes(outcome, causes):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("traits", OWN)
-def test_a_planted_elector(results, traits):
-    assert_causes(results["own", traits], OWN[traits][1])
+@pytest.mark.parametrize("traits", sample(OWN, OWN_IN_CI))
+def test_a_planted_elector(start, traits):
+    assert_causes(start("own", traits), OWN[traits][1])
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("bug", FOREIGN)
+@pytest.mark.parametrize("bug", sample(FOREIGN, FOREIGN_IN_CI))
 @skip_without("trials/electors")
-def test_a_planted_elector_of_the_trials(results, bug):
-    assert_causes(results["foreign", bug], OWN[bug.replace("none", "")][1])
+def test_a_planted_elector_of_the_trials(start, bug):
+    assert_causes(start("foreign", bug), OWN[bug.replace("none", "")][1])
 
 
 @pytest.mark.parametrize(
