@@ -42,16 +42,26 @@ def test_a_section_is_found_by_related_words_and_by_the_links_to_it(question, li
     assert found[link] == command
 
 
-def test_most_questions_lead_to_their_page(monkeypatch):
+split_sentences = cache(pages.split_sentences)
+read_documents = cache(questions._read_documents)
+
+
+@pytest.fixture
+def _read_the_manual_once(monkeypatch):
+    monkeypatch.setattr(questions, "_read_documents", read_documents)
+    monkeypatch.setattr(pages, "split_sentences", split_sentences)
+
+
+@pytest.mark.usefixtures("_read_the_manual_once")
+def test_most_questions_lead_to_their_page():
     """The bounds are below today's 45 and 54, so that a rewritten page does not fail this."""
-    monkeypatch.setattr(questions, "_read_documents", cache(questions._read_documents))
     fits = [[place.page in expected.split() for place in questions.find_places(question)] for question, expected in QUESTIONS]
     assert sum(any(each[:1]) for each in fits) >= 40
     assert sum(map(any, fits)) >= 50
 
 
-def test_a_finding_is_found_by_its_title(monkeypatch):
-    monkeypatch.setattr(questions, "_read_documents", cache(questions._read_documents))
+@pytest.mark.usefixtures("_read_the_manual_once")
+def test_a_finding_is_found_by_its_title():
     titles = {each.page: each.title for each in questions._read_documents() if each.page.startswith("findings/")}
     sample = [*titles.items()][::4]
     first = [page for page, title in sample for place in questions.find_places(title)[:1] if place.page == page]
@@ -65,6 +75,7 @@ def test_a_finding_is_found_by_its_title(monkeypatch):
         ("check a Jepsen history", "client-histories.md", "check"),
     ],
 )
+@pytest.mark.usefixtures("_read_the_manual_once")
 def test_a_question_needs_no_quotes_even_if_it_starts_with_a_command(question, page, name):
     text = run(question)
     assert text == run(*question.split())

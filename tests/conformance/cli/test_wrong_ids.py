@@ -67,7 +67,7 @@ def say(tmp_path_factory):
         (
             "manifests one.yaml --event install+crash",
             "explore sweep FILE --workload creation --faults crash",
-            "one.yaml --set moments=binding --jobs 1",
+            "one.yaml --set moments=binding masters=1 --jobs 1",
         ),
         (
             "manifests chart.yaml --event install+node_loss",

@@ -136,8 +136,18 @@ def test_the_plugin(tmp_path: Path, verbosity: str) -> None:
     assert "assert 1 == 2" in done.stdout
 
 
+WITHOUT_CONSTANTS = """
+import pytest
+from hypothesis.internal.conjecture import providers
+
+providers._get_local_constants = providers.Constants
+pytest.console_main()
+"""
+"""Runs pytest. Hypothesis would parse all imported sources for constants to try, which takes longer than the tests."""
+
+
 def test_the_page_about_it() -> None:
-    command = [sys.executable, "-m", "pytest", "-q", "docs/examples/test_mine.py"]
+    command = [sys.executable, "-c", WITHOUT_CONSTANTS, "-q", "docs/examples/test_mine.py"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert "3 passed" in done.stdout, done.stdout
 

@@ -61,10 +61,10 @@ class Crashes(Right):
         return bool(1 / (2 - self.issued))
 
 
-def drive(driver, examples=30, **options):
+def drive(driver, examples=30, steps=50, **options):
     machine = spec_machine(FENCING, driver, **{"refuses": "not_stale"} | options)
     machine.TestCase.settings = hypothesis.settings(
-        machine.TestCase.settings, max_examples=examples, derandomize=True, database=None
+        machine.TestCase.settings, max_examples=examples, stateful_step_count=steps, derandomize=True, database=None
     )
     run_machine(machine)
     return machine
@@ -89,7 +89,7 @@ def test_a_right_implementation_passes_and_meets_every_attempt():
 )
 def test_a_planted_bug_is_found_with_a_shortest_run(driver, says, calls):
     with pytest.raises(Deviation, match=says) as raised:
-        drive(driver)
+        drive(driver, examples=500, steps=15)  # The first failure ends the search, and a short run shrinks sooner.
     assert sorted(list_calls(str(raised.value))) == sorted(calls.split())
 
 

@@ -23,13 +23,15 @@ def test_an_outage_with_a_doubtful_bound_is_not_said_to_be_endless(tmp_path):
     assert "then has no known maximum if" in sentence
 
 
-def test_a_longer_lease_must_not_let_the_jobs_of_a_cron_job_overlap(tmp_path):
+def test_a_longer_lease_must_not_let_the_jobs_of_a_cron_job_overlap(tmp_path, monkeypatch):
     template = make_workload(restartPolicy="Never")["spec"]["template"]
     job = {"spec": {"activeDeadlineSeconds": 600, "template": template}}
     cron = {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "report"}}
     cron["spec"] = {"schedule": "*/30 * * * *", "concurrencyPolicy": "Forbid", "jobTemplate": job}
     usual = read(tmp_path, [cron], failures=["crash"])
     longer = read(tmp_path, [cron], failures=["crash"], flags={"kube-controller-manager": {"leader-elect-lease-duration": "1h"}})
+    surveys = {id(spec): hazards.survey_workloads(spec, spec.list_failures(1), Limits()) for spec in (usual, longer)}
+    monkeypatch.setattr(hazards, "survey_workloads", lambda spec, *_: surveys[id(spec)])  # Both directions need both.
     assert find_worsening(usual, longer, Limits()) == "CronJob report then has the hazard concurrent_jobs"
     assert find_worsening(longer, usual, Limits()) == ""
 
