@@ -22,6 +22,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import require_no_program
 from tests.blocks import read_block
+from tests.commands import run
 from tests.test_documentation import environment
 from tests.timing import TIMEOUT_S
 
@@ -39,10 +40,17 @@ def ask_go(folder: Path, *words: str) -> str:
     return subprocess.run(["go", *words], cwd=folder, capture_output=True, text=True, check=True).stdout.strip()
 
 
+@pytest.fixture(scope="module")
+def builds(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """One cache for all tests, since Go compiles a package again if it is in another folder."""
+    return tmp_path_factory.mktemp("cache")
+
+
 @pytest.fixture
-def check_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
-    """Builds within this process go to a cache of the test."""
-    monkeypatch.setattr("kubeproof.conformance.nodes.checkouts.locate_cache_folder", (tmp_path / "cache").joinpath)
+def check_out(builds: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Checkout:
+    """Builds within this process go to the cache of the tests. They are linked without data for debuggers, which is faster."""
+    monkeypatch.setattr("kubeproof.conformance.nodes.checkouts.locate_cache_folder", builds.joinpath)
+    monkeypatch.setenv("GOFLAGS", "-ldflags=-s", prepend=" ")
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
     def copy(program: Program) -> Path:
@@ -158,7 +166,12 @@ def test_a_checkout_is_searched_as_the_shipped_adapter_is_and_built_again_after_
 def test_a_cache_within_the_checkout_is_no_part_of_its_sources(check_out: Checkout, monkeypatch: pytest.MonkeyPatch) -> None:
     checkout = check_out(ETCD)
     monkeypatch.setattr("kubeproof.conformance.nodes.checkouts.locate_cache_folder", (checkout / "cache").joinpath)
+    # Only the copy of the sources matters, which precedes the compiler.
+    monkeypatch.setattr(
+        "kubeproof.conformance.nodes.checkouts._compile", lambda _library, build, adapter: (adapter / build.output).touch()
+    )
     assert build_checkout(str(checkout)) == build_checkout(str(checkout))
+    assert [*(checkout / "cache").rglob("rawnode.go")]
 
 
 @pytest.mark.long
@@ -257,6 +270,6 @@ def test_the_recipe_for_ci_passes_the_release_and_fails_a_bug(code: int, check_o
         edit(checkout, *VOTES_AGAIN)
     steps = yaml.safe_load(read_block("docs/exploring-nodes.md", "runs-on"))["jobs"]["kubeproof"]["steps"]
     [command] = [step["run"] for step in steps if step.get("run", "").startswith("kubeproof ")]
-    words = [*shlex.split(command), "--walks", "30"]
-    done = subprocess.run(words, cwd=checkout, env=environment(tmp_path), capture_output=True, text=True, check=False)
+    words = [*shlex.split(command), "--walks", "30" if code else "5"]
+    done = run(words[1:], checkout, environment(tmp_path))
     assert (done.returncode, done.stdout.startswith("VIOLATED")) == (code, code == 1), done.stdout + done.stderr

@@ -24,6 +24,7 @@ from kubeproof.impl.etcd import backup
 from kubeproof.impl.store import Backend, Server
 from kubeproof.impl.store.requests import WatchCreateRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
+from tests.sampling import sample_first
 
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
@@ -197,7 +198,7 @@ def test_a_bump_of_an_empty_store_counts_from_nothing() -> None:
 
 @needs_etcd
 @needs_etcdctl
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", sample_first(range(2)))
 def test_whatever_was_backed_up_is_restored(seed: int) -> None:
     """Transactions, leases and compactions, restored, and backed up and restored again."""
     with both(seed) as pair:

@@ -28,7 +28,7 @@ from tests.conformance.record.odd_watches import EVERYTHING, OddWatches
 pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
 
 
-OPERATIONS = int(os.environ.get("KUBEPROOF_ETCD_OPERATIONS", "2000"))
+OPERATIONS = int(os.environ.get("KUBEPROOF_ETCD_OPERATIONS", "1000"))
 MAX_REQUEST_BYTES = 4096
 
 

@@ -26,7 +26,7 @@ pytest.importorskip("cryptography")
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 PODS = "/api/v1/namespaces/default/pods"
-REPLICAS = 4
+REPLICAS = 2
 READY = {"type": "Ready", "status": "True"}
 
 

@@ -80,6 +80,7 @@ def test_a_later_write_hides_no_write_that_a_failover_has_lost():
 
 @pytest.mark.long
 @pytest.mark.parametrize(("pattern", "verdict"), [("web", "holds"), ("wbe", "unknown")])
+@pytest.mark.usefixtures("no_survey")
 def test_a_pattern_of_images_must_match_a_pod(pattern, verdict):
     Path("images.yaml").write_text(f"{SCALING}images: [{pattern}=runs]")
     with serving():
@@ -137,6 +138,7 @@ def test_the_reference_conforms_and_keeps_only_its_own_objects():
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("no_survey")
 def test_a_wrong_write_is_found_and_shrunk():
     with serving(change_the_image):
         tested = conform("scaling.yaml")
@@ -209,6 +211,7 @@ def test_a_scheduler_that_ignores_selectors_fails_no_controller():
     assert list_features(tested) == {"kube-scheduler": "differs", "replicaset-controller": "conforms"}
 
 
+@pytest.mark.usefixtures("no_survey")
 def test_a_step_waits_for_the_rejection_of_a_pod(monkeypatch):
     monkeypatch.setattr("kubeproof.conformance.conform.cluster.campaign.QUICK_S", 0)
     monkeypatch.setattr("kubeproof.conformance.conform.cluster.player.UNSEEN_S", PATIENT_S)
@@ -292,6 +295,7 @@ def test_a_configuration_names_no_failover():
         kubeproof.verify()
 
 
+@pytest.mark.usefixtures("no_survey")
 def test_a_step_that_cannot_be_taken_is_named():
     step = "- {optional: true, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: unrelated}}}"
     Path("scaling.yaml").write_text(SCALING + step)
@@ -305,6 +309,7 @@ def test_a_step_that_cannot_be_taken_is_named():
     assert "may also behave" not in tested.text
 
 
+@pytest.mark.usefixtures("no_survey")
 def test_a_pass_names_the_older_release_whose_behaviours_it_allows():
     with serving():
         tested = conform("scaling.yaml", release="1.32")

@@ -50,6 +50,7 @@ def kill_a_run(api):
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("no_survey")
 def test_a_later_run_removes_what_a_killed_one_has_left_and_spares_a_live_one():
     with serving() as api:
         killed = kill_a_run(api)
