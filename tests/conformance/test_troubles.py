@@ -24,7 +24,7 @@ from tests.conformance.conform.cluster.like_kind import start_like_kind
 from tests.conformance.conform.cluster.served import SCALING
 from tests.conformance.conform.cluster.test_like_kind import PROGRAMS
 from tests.conformance.serve.server import served
-from tests.conformance.troubles import BROKEN, Trouble, prepare_command, run_front
+from tests.conformance.troubles import BROKEN, Trouble, omit_survey, prepare_command, run_front
 from tests.timing import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.long
@@ -109,7 +109,7 @@ def has_finalizer(path, value):
     return "/namespaces/" in path and bool(value["metadata"].get("finalizers"))
 
 
-def run_behind_front(cluster, folder, command, trouble, is_start=has_finalizer, options=(), times=(), **hooks):
+def run_behind_front(cluster, folder, command, trouble, is_start=has_finalizer, options=(), times=(), patches=(), **hooks):
     """Return the front and the ended process. The front then forwards everything."""
     header = {"format": "kubernetes-answers", "version": 1, "of": "api", "namespace": "guest"}
     steps = [{"i": i, "method": method, "path": path, "body": body} for i, (method, path, body) in enumerate(STORY)]
@@ -117,7 +117,7 @@ def run_behind_front(cluster, folder, command, trouble, is_start=has_finalizer, 
     (folder / "scaling.yaml").write_text(SCALING)
     arguments = [*COMMANDS[command].split(), "--kubeconfig", "front", *options]
     with run_front(cluster.api.access, folder, trouble, is_start, **hooks) as front:
-        done = run(arguments, folder, patches=[partial(prepare_command, cluster.times | dict(times))])
+        done = run(arguments, folder, patches=[partial(prepare_command, cluster.times | dict(times)), *patches])
     return front, done
 
 
@@ -126,8 +126,8 @@ def list_left(cluster, paths):
 
 
 def run_kubectl(cluster, folder, script):
-    """Run some commands past the front, which has ended."""
-    variables = os.environ | {"KUBECONFIG": cluster.api.access.flags[1], "HOME": str(folder)}
+    """Run some commands past the front, which has ended. The tests share what kubectl has cached of the discovery."""
+    variables = os.environ | {"KUBECONFIG": cluster.api.access.flags[1], "HOME": str(folder.parent / "kubectl")}
     direct = script.replace("--kubeconfig front --context front", "")
     subprocess.run(["sh", "-c", direct], env=variables, check=False, capture_output=True, timeout=TIMEOUT_S)
 
@@ -203,7 +203,9 @@ def test_the_objects_of_an_add_on_are_neither_recorded_nor_released(cluster, tmp
             assert cluster.api.send(merge(f"{path}/{plural}/copy", {"metadata": {"managedFields": [{}]}})).code == 200
             theirs.append(f"{path}/{plural}/copy")
 
-    front, done = run_behind_front(cluster, tmp_path, command, Trouble(), lambda *_: False, on_creation=copy)
+    front, done = run_behind_front(
+        cluster, tmp_path, command, Trouble(), lambda *_: False, patches=[omit_survey], on_creation=copy
+    )
     # On an old etcd, kube-apiserver refuses some watches (findings/apiserver-older-releases.md).
     violations = re.findall(r"^VIOLATED  .*\[\w+\]$", done.stdout, re.MULTILINE)
     assert all("RequestWatchProgress is disabled" in line for line in violations), done.stdout

@@ -11,6 +11,8 @@ from pathlib import Path
 from threading import Thread
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.cluster import campaign
+from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.record.kubernetes import cleanup
 from kubeproof.conformance.record.kubernetes.client import Client
 from kubeproof.conformance.run.results.result import InvalidInput
@@ -150,3 +152,8 @@ def prepare_command(times):
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGHUP, signal.SIG_DFL)
     vars(cleanup).update(times)
+
+
+def omit_survey():
+    """Run in the process of a command: let `conform cluster` take all components as present."""
+    campaign.survey_cluster = lambda *_: Survey(frozenset(load_probes()), confines_pods=True)

@@ -123,8 +123,12 @@ def connect(address, tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def check(connect):
-    def check(second, only, command=None, first=Proxy, rounds=1, **more):
+def check(connect, monkeypatch):
+    """The watchers at the edges of the history cost much, and no planted bug here needs them."""
+
+    def check(second, only, command=None, first=Proxy, rounds=1, *, has_edges=False, **more):
+        if not has_edges:
+            monkeypatch.setattr(load.Load, "start_watchers_at_edges", lambda *_, **__: None)
         connect(second, first)
         faults = [Fault("outage", command)] * rounds if command else []
         options = result.Options(compact=True, only=re.compile(f"^({only})$"), timeout_s=second.timeout_s, faults=faults)
@@ -244,7 +248,7 @@ def test_without_ids_only_equal_addresses_are_one_member():
 
 @pytest.mark.parametrize("only", sample_first(["revisions|pages|watch_resumed|compacted_reads", "|".join(SPANS)]))
 def test_a_correct_store_survives(check, only):
-    checked = check(Member, only, OUTAGE)
+    checked = check(Member, only, OUTAGE, has_edges=True)
     assert checked.verdict == "holds", checked.message
     effects = ["requests failed at http://second"]
     [fault] = checked.details.faults

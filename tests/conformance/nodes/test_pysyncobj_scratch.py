@@ -82,7 +82,6 @@ def with_step(way: Way, place: int, step: Step) -> Way:
 @both_ways
 def test_what_comes_to_something_else_is_told(tcp: bool) -> None:
     _, node, way = way_of(ACKNOWLEDGED)
-    node.retake([way], over_tcp=tcp)
     taken = way[8][0].taken[0]
     step = taken.step
     member = step.state

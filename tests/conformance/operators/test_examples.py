@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests import commands
+from tests.conformance.operators.harness.widgets import keep_one_order
 from tests.test_documentation import ROOT, environment, read_sessions
 from tests.timing import TIMEOUT_S
 
@@ -37,7 +38,10 @@ def test_a_control_run_tells_an_allocator_from_a_mix_up(tmp_path: Path, program:
     shutil.copytree(ROOT / "docs/examples/vlans", tmp_path, dirs_exist_ok=True)
     (tmp_path / "mixes_up.py").write_text(MIXES_UP)
     options = ["--json", "--replay", "down 1-2", "--patience", "0.3"]
-    done = commands.run(["operator", str(tmp_path / "plan.yaml"), *options, "--", sys.executable, str(tmp_path / program)])
+    done = commands.run(
+        ["operator", str(tmp_path / "plan.yaml"), *options, "--", sys.executable, str(tmp_path / program)],
+        patches=[keep_one_order],
+    )
     result = json.loads(done.stdout)
     assert result["verdict"] == verdict, result["message"]
     assert any("in another order" in note for note in result["notes"]) == (verdict == "holds")

@@ -26,6 +26,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.impl.store import Version
 from tests.conformance.record.etcd import BINARY, needs_etcd, require_fixed_etcd
+from tests.sampling import sample_first
 from tests.timing import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.xdist_group("processes")
@@ -179,7 +180,7 @@ def test_a_run_without_operations_cannot_be_judged(tmp_path: Path) -> None:
 
 @pytest.mark.long
 @needs_etcd
-@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+@pytest.mark.parametrize("number", sample_first([signal.SIGHUP, signal.SIGINT, signal.SIGTERM]))
 def test_an_interrupted_recording_leaves_whole_lines_and_nothing_else(number: signal.Signals, tmp_path: Path) -> None:
     out = interrupted(tmp_path, number, *CLUSTER)
     content = out.read_bytes()
