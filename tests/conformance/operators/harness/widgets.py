@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.operators.campaign import Campaign
+from kubeproof.conformance.operators.harness.control_plane.preparation import Prepared, prepare
 from kubeproof.conformance.operators.harness.inputs import Fault, FaultKind, Operator, OperatorTest, Point, Step
 from kubeproof.conformance.operators.harness.record import Assessment, Key, Record, RecordedWrite, State
 from kubeproof.conformance.operators.harness.runner import Harness
@@ -72,6 +73,19 @@ class Counts(NamedTuple):
         return Assessment.EXPECTED if len(maps(state)) == (0, *self.after)[step] else Assessment.UNEXPECTED
 
 
+_PREPARED: dict[str, Prepared] = {}
+
+
+def _prepare_once(tested: Operator) -> Prepared:
+    """Share the cluster among the tests whose setup is only the definition, as the tests of a campaign share theirs."""
+    if [manifest.value for manifest in tested.setup] != [DEFINITION]:
+        return prepare(tested)
+    key = repr(tested._replace(command=tested.command[:1], setup=(), steps=()))
+    if key not in _PREPARED:
+        _PREPARED[key] = prepare(tested)
+    return _PREPARED[key]
+
+
 def run(tested: Operator, *faults: Fault, judge: Counts | None = None, **fields: Any) -> Record:
-    with Harness(tested) as harness:
+    with Harness(tested, _prepare_once(tested)) as harness:
         return harness.run(OperatorTest(faults, patience_s=PATIENCE_S, startup=STARTUP)._replace(**fields), judge)
