@@ -12,6 +12,7 @@ from hypothesis.internal.conjecture import providers
 
 from kubeproof.conformance.run.disk import kept
 from kubeproof.conformance.run.limits import Limits, resident_mb
+from kubeproof.conformance.run.process import collector
 from tests import internal_errors, only_slow
 from tests.sampling import parse_shard
 
@@ -26,6 +27,7 @@ settings.load_profile("untimed")
 # Hypothesis would parse all imported sources for constants to try, which takes most of a minute. Any edit would then change the
 # examples of a seed, too. It has no setting for this.
 providers._get_local_constants = providers.Constants
+providers._get_imported_constants = lambda _: providers.Constants()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -93,6 +95,14 @@ def lift_default_memory_limit():
     """The default limit of `manifests` counts the whole process, and a worker of pytest keeps the memory of earlier tests."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("kubeproof.conformance.manifests.planning.effort.MEMORY", Limits())
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _leave_the_collection_to_the_worker():
+    """A search frees the memos of earlier ones in a pass over all objects, which takes seconds among all tests."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(collector, "collect_exempted", collector._exempted_counts.clear)
         yield
 
 
