@@ -64,10 +64,13 @@ LASTING = {
 }
 IN_CI = {
     "answers": (PASSING.keys() | LASTING.keys()) - {"SIGINT", "SIGTERM"},
-    "apiserver": {"further signals", "a lost response", "403 for deletions"},
+    "apiserver": {"further signals", "a lost response", *LASTING},
     "cluster": {"further signals", "an outage", "403 for deletions"},
 }
-"""The commands share their cleanup, so only the cheapest gets all troubles. Other troubles start with the omitted signals."""
+"""The commands share their cleanup, so only the cheapest gets all troubles. Other troubles start with the omitted signals.
+
+`answers` does not search for its objects, so it cannot show what a refused search leaves behind.
+"""
 
 
 def combine(troubles):

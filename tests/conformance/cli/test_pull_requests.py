@@ -340,11 +340,7 @@ def test_argo_cd_must_be_able_to_sync(files, text):
 
 @pytest.mark.parametrize(
     "refused",
-    [
-        {"argo/project.yaml": make_project(sourceRepos=[])},
-        LARGE,
-        pytest.param({"argo/web.yaml": make_shop("other")}, marks=pytest.mark.slow),
-    ],
+    [{"argo/project.yaml": make_project(sourceRepos=[])}, LARGE, {"argo/web.yaml": make_shop("other")}],
     ids=["project", "size", "namespace"],
 )
 def test_a_refusal_is_accepted_only_by_name_and_hides_no_violation(refused):

@@ -37,8 +37,7 @@ def read(result):
 @pytest.mark.parametrize(
     ("objects", "workload"),
     [
-        pytest.param([make_workload("Job", "sum", completions=1)], "run", id="own Job"),
-        pytest.param([CRON_JOB], "run", id="own CronJob", marks=pytest.mark.slow),
+        pytest.param([CRON_JOB], "run", id="own CronJob"),
         pytest.param([], "job", id="built-in Job"),
         pytest.param([], "cronjob", id="built-in CronJob", marks=pytest.mark.slow),
     ],

@@ -17,7 +17,6 @@ from kubeproof.conformance.systems.kubernetes.failover_model.simplifications imp
 )
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from tests.conformance.failover_search.files import make_budget, make_workload, write_objects
-from tests.sampling import sample_first
 
 WEB = make_workload("Deployment", "web", 1)
 RUNNING = 'objects("pods").filter(p, !has(p.metadata.deletionTimestamp) && p.status.phase == "Running").size()'
@@ -182,7 +181,7 @@ def test_the_details_of_pods_keep_no_job_from_recovering():
     assert explore(job, fault="apiserver", delays=1, deletions=0, always={"scheduled": scheduled}).holds
 
 
-@pytest.mark.parametrize("fault", sample_first(["partition", "apiserver"]))
+@pytest.mark.parametrize("fault", ["partition", "apiserver"])
 def test_both_creations_of_a_batch_can_be_late(fault):
     """Kubernetes 1.34.3 makes five pods in this way."""
     job = make_workload("Job", "batch", parallelism=3, completions=3)

@@ -30,7 +30,7 @@ from tests.conformance.outages.clusters import (
     write,
 )
 from tests.conformance.outages.descriptions import draw_description
-from tests.sampling import sample, sample_first
+from tests.sampling import sample
 
 NOT_LASTING = {
     "crash": "the process starts again, and the kind `crash` tries that",
@@ -138,7 +138,7 @@ def test_a_simulation_confirms_the_outage_and_its_fix(tmp_path, path, recovers):
     assert (find_longest(seen.outages["api-writes"]).end < inf) == recovers
 
 
-@pytest.mark.parametrize("keys", sample_first([{"endpoint": TCP}, {"node-endpoint": "local"}]))
+@pytest.mark.parametrize("keys", [{"endpoint": TCP}, {"node-endpoint": "local"}])
 def test_a_forbidden_hazard_fails_the_check(tmp_path, keys):
     path = write(tmp_path, zones=THREE, **keys)
     assert has_passed(kubeproof.failover(path, seeds=0))

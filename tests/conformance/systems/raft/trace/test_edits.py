@@ -887,7 +887,7 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 
 
 def mark_by_length(row: list[str]) -> object:
-    tiers = [pytest.mark.slow] if int(row[5]) > 10_000 else []
+    tiers = [pytest.mark.slow] if int(row[5]) > 100_000 else []
     return pytest.param(row, id=row[0], marks=[*tiers, skip_without(f"etcd-raft/traces/{row[0]}")])
 
 
