@@ -16,6 +16,8 @@ UNWANTED_FEATURES = (
     " OptimizationHints PreconnectToSearch PaintHolding AvoidUnnecessaryBeforeUnloadCheckSync"
 )
 """These use the network or disturb automation. Playwright disables them too, but Chromium reads only the last list."""
+ONLY_LOOPBACK = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"
+"""A later Chromium may use the network for a feature that the list lacks."""
 
 
 @pytest.fixture(scope="module")
@@ -31,7 +33,7 @@ def tab():
     with playwright.sync_playwright() as started:
         features = ",".join([*COSTLY_FEATURES.split(), *UNWANTED_FEATURES.split()])
         options = ["--disable-gpu", "--disable-software-rasterizer", "--process-per-site", f"--disable-features={features}"]
-        launched = started.chromium.launch(executable_path=chromium, args=options)
+        launched = started.chromium.launch(executable_path=chromium, args=[*options, ONLY_LOOPBACK])
         opened = launched.new_page(viewport={"width": 1280, "height": 800})
         opened.set_default_timeout(1000 * TIMEOUT_S)
         playwright.expect.set_options(timeout=1000 * TIMEOUT_S)
