@@ -92,7 +92,7 @@ def test_only_a_large_file_is_divided():
 
 
 SUITE = """
-import subprocess, sys, time
+import gc, subprocess, sys, time
 import pytest
 
 def test_quick(): pass
@@ -102,6 +102,17 @@ def test_skipped(): pytest.skip()
 def test_waits(): time.sleep(0.2)
 @pytest.mark.long
 def test_child(): subprocess.run([sys.executable, "-c", "import time\\nwhile time.process_time() < 0.2: pass"])
+
+class Garbage:
+    def __del__(self):
+        started = time.thread_time()
+        while time.thread_time() < started + 1: pass
+
+def test_collects():
+    garbage = Garbage()
+    garbage.cycle = garbage
+    del garbage
+    gc.collect()
 """
 
 
@@ -110,8 +121,9 @@ def test_workers_write_the_seconds_of_the_cases_that_pass(tmp_path):
     (tmp_path / "pytest.ini").write_text(f"[pytest]\nmarkers = essential\n  long\npythonpath = '{ROOT}'")
     options = "--disable-plugin-autoload", "-p", "xdist", "-p", "tools.tiers.plugin", "-n1", "--dist=loadgroup"
     done = subprocess.run([sys.executable, "-m", "pytest", *options, "--seconds=run.tsv"], cwd=tmp_path, capture_output=True)
-    quick, waits, child = read_seconds(tmp_path / "run.tsv")
+    quick, waits, child, collects = read_seconds(tmp_path / "run.tsv")
     assert (quick.tier, waits.tier, child.tier) == (Tier.QUICK, Tier.ESSENTIAL, Tier.LONG)
     assert waits.clock_s >= 0.2
     assert child.processor_s >= 0.15
+    assert collects.processor_s < 1 <= collects.clock_s
     assert b"is within its budget" in done.stdout

@@ -1,5 +1,7 @@
 """The plugin of pytest for the tiers. It marks the costly tests, groups the tests for workers, and measures a run."""
 
+import gc
+import time
 from collections import defaultdict
 from collections.abc import Generator
 from pathlib import Path
@@ -15,6 +17,7 @@ from tools.tiers.table import read_table
 TABLE = read_table()
 REAL_SERVERS = "processes"
 """The group of the tests that depend on the timers of real servers."""
+OLDEST_GENERATION = 2
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -62,10 +65,21 @@ class _Stopwatch:
 
     def __init__(self) -> None:
         self._spent_s = 0.0
+        self._collection_started_s = 0.0
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self) -> None:
         self._spent_s = read_processor_seconds()
+        gc.callbacks.append(self._omit_full_collection)
+
+    def _omit_full_collection(self, phase: str, details: dict[str, int]) -> None:
+        """A full collection takes seconds for the garbage of all earlier cases, so any case would look like a regression."""
+        if details["generation"] < OLDEST_GENERATION:
+            return
+        if phase == "start":
+            self._collection_started_s = time.thread_time()
+        else:
+            self._spent_s += time.thread_time() - self._collection_started_s
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
