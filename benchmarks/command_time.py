@@ -1,4 +1,4 @@
-"""Prints the processor time of a command and of all processes that it starts. The default command is `make test`.
+"""Prints how long a command takes, and the processor time of all its processes. The default command is `make test`.
 
 The shell's `time` omits a process that outlives its parent. The tests' fork server is one, and it runs most of their commands.
 This needs Linux.
@@ -7,6 +7,7 @@ This needs Linux.
 import argparse
 import ctypes
 import subprocess
+import time
 from collections.abc import Callable
 
 from benchmarks.provenance import print_provenance
@@ -31,7 +32,9 @@ def main() -> None:
     parser.add_argument("command", nargs=argparse.REMAINDER)
     command = parser.parse_args().command or ["make", "test"]
     print_provenance(None)
+    started = time.perf_counter()
     seconds = measure(lambda: subprocess.run(command, check=True))
+    print(f"By the clock: {time.perf_counter() - started:.1f} s")
     print(f"Processor time: {seconds:.1f} s")
 
 
