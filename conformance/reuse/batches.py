@@ -68,11 +68,13 @@ class Passes:
 def forget_user_files() -> None:
     """Let no check depend on what the command line has done with the user's files, such as opening a report."""
     if watching.watcher:
-        own = "__init__.py", *(f"{part}/" for part in PARTS)
-        for dependency in [*watching.watcher.noted]:
-            use, path, _ = split_dependency(dependency)
-            # The checks may also use code from elsewhere, such as an editable package, and it would not be noted again.
-            if use not in (Use.IMPORTS, Use.EXECUTES) and not path.startswith(own):
+        uses = {dependency: split_dependency(dependency)[:2] for dependency in watching.watcher.noted}
+        # The checks may also use code from elsewhere, such as an editable package, with the data beside it. Python imports a
+        # module once and reports only the first start of a function, so these would never be noted again.
+        elsewhere = [f"{os.path.dirname(path)}/" for use, path in uses.values() if use == Use.IMPORTS and os.path.isabs(path)]
+        needed = "__init__.py", *(f"{part}/" for part in PARTS), *elsewhere
+        for dependency, (use, path) in uses.items():
+            if use not in (Use.IMPORTS, Use.EXECUTES) and not path.startswith(needed):
                 del watching.watcher.noted[dependency]
 
 

@@ -5,7 +5,12 @@ from kubeproof.conformance.reuse.batches import forget_user_files
 
 
 def test_checks_depend_on_code_from_anywhere_but_not_on_the_users_files(monkeypatch):
-    kept = ["opens impl/types.json::", "imports /elsewhere/plugin.py::", "executes /elsewhere/plugin.py::start"]
+    kept = [
+        "opens impl/types.json::",
+        "imports /elsewhere/plugin.py::",
+        "executes /elsewhere/plugin.py::start",
+        "opens /elsewhere/table.json::",
+    ]
     watcher = watching.Watcher()
     watcher.noted = dict.fromkeys([*kept, "opens /home/user/report.html::"])
     monkeypatch.setattr(watching, "watcher", watcher)
