@@ -19,7 +19,8 @@ ATTRIBUTES = struct.Struct("IIQiIQQQ")
 def lengthen_slices(pid: int) -> None:
     """Ask for longer slices. If the system refuses, the process is only slower."""
     if number := SCHED_SETATTR.get((platform.system(), platform.machine())):
-        attributes = ATTRIBUTES.pack(ATTRIBUTES.size, os.SCHED_OTHER, 0, os.getpriority(os.PRIO_PROCESS, pid), 0, SLICE_NS, 0, 0)
+        policy, nice = os.sched_getscheduler(pid), os.getpriority(os.PRIO_PROCESS, pid)
+        attributes = ATTRIBUTES.pack(ATTRIBUTES.size, policy, 0, nice, 0, SLICE_NS, 0, 0)
         ctypes.CDLL(None).syscall(number, pid, attributes, 0)
 
 

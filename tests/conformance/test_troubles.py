@@ -69,7 +69,7 @@ IN_CI = {
 }
 """The commands share their cleanup, so only the cheapest gets all troubles. Other troubles start with the omitted signals.
 
-`answers` does not search for its objects, so it cannot show what a refused search leaves behind.
+`apiserver` also gets the lasting troubles: unlike `answers`, it searches for its objects, and that search can be refused.
 """
 
 

@@ -113,6 +113,7 @@ def test_collects():
     garbage.cycle = garbage
     del garbage
     gc.collect()
+    sum(range(1_000_000))
 """
 
 
@@ -125,5 +126,6 @@ def test_workers_write_the_seconds_of_the_cases_that_pass(tmp_path):
     assert (quick.tier, waits.tier, child.tier) == (Tier.QUICK, Tier.ESSENTIAL, Tier.LONG)
     assert waits.clock_s >= 0.2
     assert child.processor_s >= 0.15
-    assert collects.processor_s < 1 <= collects.clock_s
+    assert 0 < collects.processor_s < 1
+    assert 0 < collects.clock_s < 1
     assert b"is within its budget" in done.stdout

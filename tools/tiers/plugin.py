@@ -65,7 +65,8 @@ class _Stopwatch:
 
     def __init__(self) -> None:
         self._spent_s = 0.0
-        self._collection_started_s = 0.0
+        self._collection_started = 0.0, 0.0
+        self._paused_s = 0.0
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtestloop(self) -> None:
@@ -73,13 +74,15 @@ class _Stopwatch:
         gc.callbacks.append(self._omit_full_collection)
 
     def _omit_full_collection(self, phase: str, details: dict[str, int]) -> None:
-        """A full collection takes seconds for the garbage of all earlier cases, so any case would look like a regression."""
+        """A full collection takes seconds for the garbage of earlier cases, so no case is charged for one."""
         if details["generation"] < OLDEST_GENERATION:
             return
         if phase == "start":
-            self._collection_started_s = time.thread_time()
+            self._collection_started = time.thread_time(), time.perf_counter()
         else:
-            self._spent_s += time.thread_time() - self._collection_started_s
+            processor_s, clock_s = self._collection_started
+            self._spent_s += time.thread_time() - processor_s
+            self._paused_s += time.perf_counter() - clock_s
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
@@ -88,7 +91,8 @@ class _Stopwatch:
             before, self._spent_s = self._spent_s, read_processor_seconds()
             tier = next((tier for tier in (Tier.LONG, Tier.ESSENTIAL) if item.get_closest_marker(tier)), Tier.QUICK)
             # A child that becomes an orphan takes its time with it.
-            vars(report).update(tier=str(tier), processor_s=max(0.0, self._spent_s - before))
+            vars(report).update(tier=str(tier), processor_s=max(0.0, self._spent_s - before), paused_s=self._paused_s)
+            self._paused_s = 0.0
         return report
 
 
@@ -105,7 +109,7 @@ class _Timesheet:
         if report.when == "teardown":
             phases = self._reports.pop(report.nodeid)
             if all(phase.passed for phase in phases):
-                clock_s = sum(phase.duration for phase in phases)
+                clock_s = max(0.0, sum(phase.duration for phase in phases) - report.paused_s)
                 self._cases.append(Case(report.nodeid, Tier(report.tier), report.processor_s, clock_s))
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
