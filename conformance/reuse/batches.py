@@ -68,7 +68,7 @@ class Passes:
 def forget_user_files() -> None:
     """Let no check depend on what the command line has done with the user's files, such as opening a report."""
     if watching.watcher:
-        uses = {dependency: split_dependency(dependency)[:2] for dependency in watching.watcher.noted}
+        uses = {dependency: split_dependency(dependency)[:2] for dependency in [*watching.watcher.noted]}
         # The checks may also use code from elsewhere, such as an editable package, with the data beside it. Python imports a
         # module once and reports only the first start of a function, so these would never be noted again.
         elsewhere = [f"{os.path.dirname(path)}/" for use, path in uses.values() if use == Use.IMPORTS and os.path.isabs(path)]

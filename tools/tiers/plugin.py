@@ -73,9 +73,9 @@ class _Stopwatch:
         self._spent_s = read_processor_seconds()
         gc.callbacks.append(self._omit_full_collection)
 
-    def _omit_full_collection(self, phase: str, details: dict[str, int]) -> None:
+    def _omit_full_collection(self, phase: str, collection: dict[str, int]) -> None:
         """A full collection takes seconds for the garbage of earlier cases, so no case is charged for one."""
-        if details["generation"] < OLDEST_GENERATION:
+        if collection["generation"] < OLDEST_GENERATION:
             return
         if phase == "start":
             self._collection_started = time.thread_time(), time.perf_counter()
