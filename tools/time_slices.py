@@ -8,6 +8,7 @@ import ctypes
 import os
 import platform
 import struct
+from contextlib import suppress
 
 SLICE_NS = 20_000_000
 SCHED_SETATTR = {("Linux", "x86_64"): 314, ("Linux", "aarch64"): 274}
@@ -17,7 +18,7 @@ ATTRIBUTES = struct.Struct("IIQiIQQQ")
 
 
 def lengthen_slices(pid: int) -> None:
-    """Ask for longer slices. If the system refuses, the process is only slower."""
+    """Ask for longer slices."""
     if number := SCHED_SETATTR.get((platform.system(), platform.machine())):
         policy, nice = os.sched_getscheduler(pid), os.getpriority(os.PRIO_PROCESS, pid)
         attributes = ATTRIBUTES.pack(ATTRIBUTES.size, policy, 0, nice, 0, SLICE_NS, 0, 0)
@@ -25,4 +26,5 @@ def lengthen_slices(pid: int) -> None:
 
 
 if __name__ == "__main__":
-    lengthen_slices(os.getppid())
+    with suppress(OSError):  # If the system refuses, CI is only slower.
+        lengthen_slices(os.getppid())

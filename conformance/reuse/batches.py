@@ -69,12 +69,12 @@ def forget_user_files() -> None:
     """Let no check depend on what the command line has done with the user's files, such as opening a report."""
     if watching.watcher:
         uses = {dependency: split_dependency(dependency)[:2] for dependency in [*watching.watcher.noted]}
-        # The checks may also use code from elsewhere, such as an editable package, with the data beside it. Python imports a
-        # module once and reports only the first start of a function, so these would never be noted again.
-        elsewhere = [f"{os.path.dirname(path)}/" for use, path in uses.values() if use == Use.IMPORTS and os.path.isabs(path)]
-        needed = "__init__.py", *(f"{part}/" for part in PARTS), *elsewhere
+        # A module from elsewhere, such as an editable package, may have read any of these files, and would not do so again.
+        if any(use == Use.IMPORTS and os.path.isabs(path) and path.endswith(".py") for use, path in uses.values()):
+            return
+        own = "__init__.py", *(f"{part}/" for part in PARTS)
         for dependency, (use, path) in uses.items():
-            if use not in (Use.IMPORTS, Use.EXECUTES) and not path.startswith(needed):
+            if use not in (Use.IMPORTS, Use.EXECUTES) and not path.startswith(own):
                 del watching.watcher.noted[dependency]
 
 

@@ -4,15 +4,19 @@ from kubeproof.conformance.reuse import watching
 from kubeproof.conformance.reuse.batches import forget_user_files
 
 
-def test_checks_depend_on_code_from_anywhere_but_not_on_the_users_files(monkeypatch):
-    kept = [
-        "opens impl/types.json::",
-        "imports /elsewhere/plugin.py::",
-        "executes /elsewhere/plugin.py::start",
-        "opens /elsewhere/table.json::",
-    ]
+def keep(dependencies, monkeypatch):
     watcher = watching.Watcher()
-    watcher.noted = dict.fromkeys([*kept, "opens /home/user/report.html::"])
+    watcher.noted = dict.fromkeys(dependencies)
     monkeypatch.setattr(watching, "watcher", watcher)
     forget_user_files()
-    assert [*watcher.noted] == kept
+    return [*watcher.noted]
+
+
+def test_checks_do_not_depend_on_the_users_files(monkeypatch):
+    kept = ["opens impl/types.json::", "imports /usr/bin/kubeproof::"]
+    assert keep([*kept, "opens /home/user/report.html::"], monkeypatch) == kept
+
+
+def test_checks_depend_on_all_that_code_from_elsewhere_may_have_read(monkeypatch):
+    kept = ["imports /elsewhere/plugin.py::", "executes /elsewhere/plugin.py::start", "opens /data/table.json::"]
+    assert keep(kept, monkeypatch) == kept
