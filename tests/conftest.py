@@ -47,9 +47,6 @@ def pytest_configure(config: pytest.Config) -> None:
     # With all tests imported, a full garbage collection is slow.
     gc.set_threshold(50_000, 20, 20)
     atexit.register(gc.freeze)  # pytest has collected the garbage by then. Python would take all tests and modules apart.
-    if hasattr(config, "workerinput"):
-        # A worker of pytest-xdist has a thread for its connection, so each fork would warn.
-        config.addinivalue_line("filterwarnings", "ignore:.*is multi-threaded, use of fork:DeprecationWarning")
 
 
 @pytest.hookimpl(trylast=True)

@@ -29,7 +29,7 @@ from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.acceptance import NO_NEW_DIFFERENCE, accept_keys, read_property
 from kubeproof.conformance.run.settings.names import join_names
-from kubeproof.conformance.run.settings.properties import list_checked, restore_account
+from kubeproof.conformance.run.settings.properties import restore_account
 from kubeproof.conformance.run.text.english import shortened
 
 MESSAGE_MAX = 200
@@ -62,21 +62,28 @@ class _AcceptedFile:
         if not updates or Path(path).exists():
             self._reasons, self._absent = _read_file(path)
         self._found: dict[str, str] = {}
+        self._tested: set[str] = set()
+        self._too_wide: dict[str, list[str]] = {}
         self._results: list[Result] = []
 
     def judge(self, check: CheckInput, subject: str, limits: Limits) -> Result:
-        with accept_keys(self._reasons) as found:
+        with accept_keys(self._reasons) as acceptance:
             result = check(subject, limits)
         if result.verdict is Verdict.INVALID:
             return result
+        found = acceptance.found
         self._found = found | self._found
+        self._tested |= acceptance.tested
+        for wide, narrow in acceptance.too_wide.items():
+            self._too_wide.setdefault(wide, []).extend(narrow)
         self._results.append(result)
         accepted = [key for key in found if key in self._reasons]
-        comparison = AcceptedDifferences(self._path, accepted, [key for key in found if key not in self._reasons])
+        new = [key for key in found if key not in self._reasons]
+        comparison = AcceptedDifferences(self._path, accepted, new, too_wide=acceptance.too_wide)
         if len(self._results) == self._jobs:
             comparison = structs.replace(comparison, gone=self._list_gone(), is_updated=self._updates)
         if comparison.is_updated:
-            _update_file(self._path, self._found, comparison.gone, _list_absent(self._results))
+            _update_file(self._path, self._found, comparison.gone, self._too_wide, _list_absent(self._results))
         result = self._require_features(result)
         details = result.details | Details(accepted_differences=comparison)
         if result.verdict is Verdict.VIOLATED and details.properties:  # What is violated is a new difference.
@@ -99,13 +106,10 @@ class _AcceptedFile:
         return decide(account).make_result(result.subject, result.kind, result.details, seconds=result.seconds)
 
     def _list_gone(self) -> list[str]:
-        checked = {name for result in self._results for name in list_checked(result)}
-        checked.update(map(read_property, self._found))
-        for gap in (gap for result in self._results for gap in result.gaps):
-            if gap.properties is None:
-                return []
-            checked.difference_update(gap.properties)
-        return [key for key in self._reasons if key not in self._found and read_property(key) in checked]
+        """Return the keys that the work would have shown, and has not. A gap may hide any difference of its properties."""
+        gaps = [gap for result in self._results for gap in result.gaps]
+        missing = [key for key in self._reasons if key in self._tested and key not in self._found and key not in self._too_wide]
+        return [key for key in missing if not any(gap.properties is None or read_property(key) in gap.properties for gap in gaps)]
 
 
 def _get_features(result: Result) -> Sequence[Feature]:
@@ -143,7 +147,13 @@ def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
     return reasons, absent
 
 
-def _update_file(path: str, found: Mapping[str, str], gone: Sequence[str], absent: Mapping[str, Sequence[str]]) -> None:
+def _update_file(
+    path: str,
+    found: Mapping[str, str],
+    gone: Sequence[str],
+    too_wide: Mapping[str, Sequence[str]],
+    absent: Mapping[str, Sequence[str]],
+) -> None:
     """Add and remove differences. The file is read again, since the user may have edited it during a long run."""
     from kubeproof.conformance.commands.accepted_text import update_text
 
@@ -154,7 +164,8 @@ def _update_file(path: str, found: Mapping[str, str], gone: Sequence[str], absen
         reasons, lists = _read_file(path)
         text = Path(path).read_bytes().decode()
     added = {key: shortened(message, MESSAGE_MAX) for key, message in found.items() if key not in reasons}
+    added |= {key: reasons[wide] for wide, narrow in too_wide.items() for key in narrow if key in added and wide in reasons}
     absent = absent or lists
-    updated = update_text(text, added, {*gone, *(lists.keys() - absent.keys())}, absent)
+    updated = update_text(text, added, {*gone, *too_wide, *(lists.keys() - absent.keys())}, absent)
     with write_atomically(path, "--accepted") as file:
         file.write(updated.encode(errors="replace"))

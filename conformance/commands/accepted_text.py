@@ -9,16 +9,20 @@ import tomlkit
 from tomlkit.items import Array, Comment, Item, Trivia
 
 HEADING = "# The differences that kubeproof accepts. Replace a text by your reason: --update-accepted keeps it."
+REMOVED = "# No longer accepted:"
 BOM = "\ufeff"
 
 
 def update_text(text: str, added: Mapping[str, str], removed: Collection[str], lists: Mapping[str, Sequence[str]]) -> str:
-    """Return valid TOML without the `removed` keys, with further reasons at its end, and with these lists."""
+    """Return valid TOML without the `removed` keys, with further reasons at its end, and with these lists.
+
+    A removed reason stays as a comment, since the user may have written it, and needs it again if the difference returns.
+    """
     body = text.removeprefix(BOM).replace("\r\n", "\n") or HEADING
     document = tomlkit.TOMLDocument(parsed=True)  # It then appends each item as it is, and moves no blank line.
     for key, item in tomlkit.parse(body.removesuffix("\n") + "\n").body:
         if key is not None and key.key in removed:
-            for comment in _list_comments(item):
+            for comment in _list_comments(key.key, item):
                 document.add(Comment(Trivia(comment=comment)))
         else:
             document.append(key, item)
@@ -32,9 +36,12 @@ def update_text(text: str, added: Mapping[str, str], removed: Collection[str], l
     return updated.replace("\n", "\r\n") if "\r\n" in text else updated
 
 
-def _list_comments(item: Item) -> list[str]:
-    """Return the comments within a value, and the one after it."""
-    inner = _update_list(item, ()).as_string().split("\n")[1:-1] if isinstance(item, Array) else []
+def _list_comments(key: str, item: Item) -> list[str]:
+    """Return what stays of a removed entry: its reason or the comments within its list, and the comment after it."""
+    if isinstance(item, Array):
+        inner = _update_list(item, ()).as_string().split("\n")[1:-1]
+    else:
+        inner = [f"{REMOVED} {tomlkit.dumps({key: item.unwrap()})}"]
     return [comment.strip() for comment in (*inner, item.trivia.comment) if comment]
 
 

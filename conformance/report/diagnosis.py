@@ -89,7 +89,7 @@ class Problem(Struct, frozen=True, omit_defaults=True):
     harm: tuple[str, ...] = ()
     """How bad it gets, and whether it heals."""
     is_common: bool = False
-    """Whether it is a hazard of Kubernetes itself, and not of this input. Without `-v`, the terminal has one line for all."""
+    """Whether it is a hazard of Kubernetes itself, and not of this input. Without `-v`, all are one line of the scope."""
 
 
 class Diagnosis(Struct, frozen=True, omit_defaults=True):

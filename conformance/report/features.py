@@ -57,9 +57,12 @@ def diagnose_acceptance(results: Iterable[Result]) -> Iterator[Diagnosis]:
         scope = [f"apart from {_count(accepted)} that {file} accepts"] if accepted else []
         if file in keyless:
             scope.append(f"{file} cannot accept this kind of violation, since that would hide others")
-        problems = []
+        too_wide: dict[str, list[str]] = {}
+        for wide, narrow in (entry for comparison in comparisons for entry in comparison.too_wide.items()):
+            too_wide.setdefault(wide, []).extend(narrow)
+        problems = [_describe_wide_key(last, wide, narrow) for wide, narrow in too_wide.items()]
         if last.is_updated:
-            scope.append(f"{file} is updated for the next run: {_count(new)} added, {len(last.gone):,} removed")
+            scope.append(f"{file} is updated for the next run: {_count(new)} added, {len(last.gone) + len(too_wide):,} removed")
         else:
             if new:
                 scope.append(f"{file} lacks {_count(new)}, which --update-accepted adds")
@@ -67,6 +70,17 @@ def diagnose_acceptance(results: Iterable[Result]) -> Iterator[Diagnosis]:
                 problems.append(_describe_gone(last))
         notes = Note("accepted differences", accepted), Note("new differences", new), Note("gone differences", (*last.gone,))
         yield Diagnosis(tuple(problems), scope=tuple(scope), notes=notes)
+
+
+def _describe_wide_key(comparison: AcceptedDifferences, wide: str, narrow: Sequence[str]) -> Problem:
+    if not narrow:
+        fix = "repair this difference and remove the key, since no narrower one can tell it from others"
+    elif comparison.is_updated:
+        fix = "read the keys that --update-accepted has written in its place, which have your reason"
+    else:
+        fix = f"write {join_names(f'"{key}"' for key in narrow)} in its place, by hand or with --update-accepted"
+    sentence = f'the key "{wide}" accepts nothing, because it would also hide other differences'
+    return Problem(Heading.WARNING, sentence, places=(Place("", comparison.file, None),), fixes=make_fixes(fix))
 
 
 def _describe_gone(comparison: AcceptedDifferences) -> Problem:

@@ -89,3 +89,8 @@ def format_release(result: Result) -> str:
 def point_to_help(result: Result) -> str:
     """Say where the violated property is explained."""
     return f"`kubeproof help {result.property}` explains the property"
+
+
+def describe_subjects(result: Result) -> list[str]:
+    """Return how many subjects of its claim a result has checked, for each kind of them."""
+    return [count.describe(kind) for kind, count in (result.details.subjects or {}).items()]

@@ -160,7 +160,7 @@ class Presenter(Generic[DetailsT_co]):
             passed=tuple(self.list_passed()),
             scope=tuple(self.list_scope()),
             notes=tuple(self.list_notes()),
-            counts=tuple(self.list_counts()),
+            counts=(*opening.describe_subjects(self.result), *self.list_counts()),
         )
 
     @classmethod
@@ -174,7 +174,7 @@ class Presenter(Generic[DetailsT_co]):
         for presenter, part in zip(presenters, parts, strict=True):
             scope = tuple(text for text in part.scope if text not in shared)
             size = Note("sizes", (", ".join(part.counts),) if part.counts else ())
-            partial = size.lines if list_unchecked(presenter.result) else ()
+            partial = size.lines if list_unchecked(presenter.result) or presenter.result.excused else ()
             own = structs.replace(part, scope=scope, notes=(*part.notes, size), partial=partial)
             named.append(name_input(own, presenter.page_title))
         return structs.replace(merge(named), counts=list_joint_counts(presenters))

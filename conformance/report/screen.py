@@ -42,12 +42,14 @@ def format_screen(
     That line names what is omitted, after `-v` if the front end `offers_verbose`.
     """
     problems = [problem for problem in diagnosis.problems if is_verbose or not problem.is_similar]
+    common = [problem for problem in problems if problem.is_common and not is_verbose]
+    problems = [problem for problem in problems if problem not in common]
     opening = () if has_failed else diagnosis.opening
     passed = _shorten([text for text in diagnosis.passed if text not in opening], is_verbose=is_verbose)
     scope = _shorten([text for text in diagnosis.scope if text not in opening], is_verbose=is_verbose)
-    blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems if is_verbose or not problem.is_common]
-    if not is_verbose and (common := [problem for problem in problems if problem.is_common]):
-        blocks.append(format_problem(_join_common(common)))
+    if common:
+        scope.insert(0, _join_common(common))
+    blocks = [format_problem(problem, is_verbose=is_verbose) for problem in problems]
     if not (has_failed or opening or problems):
         opening, passed = tuple(passed), []
     if opening or not blocks:
@@ -71,10 +73,10 @@ def format_screen(
     return [line for block in blocks if block for line in ("", *block)][1:]
 
 
-def _join_common(problems: Sequence[Problem]) -> Problem:
+def _join_common(problems: Sequence[Problem]) -> str:
     sentences = "; ".join(dict.fromkeys(problem.sentence for problem in problems))
-    ids = dict.fromkeys(id_ for problem in problems for id_ in problem.ids)
-    return Problem(Heading.HAZARD, f"this is not specific to your cluster: {sentences}", tuple(ids))
+    ids = ", ".join(dict.fromkeys(id_ for problem in problems for id_ in problem.ids))
+    return f"this is not specific to your cluster: {sentences}" + (f" [{ids}]" if ids else "")
 
 
 def format_problem(problem: Problem, *, is_verbose: bool = False) -> list[str]:

@@ -8,6 +8,7 @@ import os
 import signal
 import subprocess
 import sys
+import warnings
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing import parent_process
@@ -20,6 +21,19 @@ from kubeproof.conformance.run.process.interruption import defer_signals
 
 _AWAIT_EXIT = 'pids=; while read -r pid; do pids="$pids $pid"; done; echo "$pids" | "$@"'
 """A shell does the waiting, since a Python for each command would cost more time than many commands do."""
+
+
+@contextmanager
+def allow_fork() -> Iterator[None]:
+    """Let a block fork although this process has threads, as each worker of pytest-xdist has.
+
+    Python warns of that, since a lock that another thread holds would stay locked in the child. But a child only runs the work of
+    the forking thread, and Python renews its own locks there. If warnings are errors, Python 3.15 raises this one after the fork,
+    so the child would be lost.
+    """
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", r"This process .* is multi-threaded", DeprecationWarning)
+        yield
 
 
 def exit_with_parent() -> None:

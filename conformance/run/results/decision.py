@@ -2,14 +2,14 @@
 
 An engine keeps an Account of what it has checked, found and missed, and `decide` turns that into the verdict of each property and
 of the whole. So no engine can forget that a limit is no pass, that `holds` needs a comparison that could have failed, or that
-it needs work on everything that the user has named.
+it needs work on everything that the user has named, and on each subject of the claim.
 tests/test_verdict_rule.py forbids all other code to produce a verdict, except `invalid`.
 """
 
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from kubeproof.conformance.run.results.demands import Demand
+from kubeproof.conformance.run.results.demands import Demand, count_subjects, make_gaps
 from kubeproof.conformance.run.results.details.base import Details
 from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
@@ -32,9 +32,11 @@ class Account:
     unfollowed: list[str] = field(default_factory=list)
     """Those in `outside` because of a step that could not be followed. They do not hold for a set of runs with this one."""
     demands: list[Demand] = field(default_factory=list)
-    """What the user has named for this input."""
+    """What the user has named for this input, and the subjects of the claim."""
     used: set[Demand] = field(default_factory=set)
     """The demands that some work has checked or used. They may belong to several inputs, and then need not be in `demands`."""
+    excused: set[Demand] = field(default_factory=set)
+    """The subjects that have an excuse of their own, such as a case with an accepted difference."""
 
     def extend(self, other: Account) -> None:
         """Add the account of further work on the same input."""
@@ -45,6 +47,7 @@ class Account:
         self.unfollowed += other.unfollowed
         self.demands += other.demands
         self.used |= other.used
+        self.excused |= other.excused
 
 
 class Decision(NamedTuple):
@@ -57,6 +60,7 @@ class Decision(NamedTuple):
     gaps: tuple[Gap, ...]
     unmet: tuple[Demand, ...]
     used: frozenset[Demand]
+    excused: frozenset[Demand]
 
     def explain(self) -> str:
         """Return why the input does not hold, or "" if it does."""
@@ -81,7 +85,10 @@ class Decision(NamedTuple):
             message = self.explain()
         if details is None:
             details = Details()
-        return Result(subject, kind, self.verdict, violated, message, seconds, details, self.gaps, None, self.unmet, self.used)
+        if subjects := count_subjects(self.unmet, self.used, self.excused):
+            details |= Details(subjects=subjects)
+        result = Result(subject, kind, self.verdict, violated, message, seconds, details, self.gaps)
+        return replace(result, unmet=self.unmet, used=self.used, excused=self.excused)
 
 
 def decide(account: Account) -> Decision:
@@ -111,10 +118,12 @@ def decide(account: Account) -> Decision:
         reasons.pop(finding.property, None)
 
     # Work that has stopped early may not have come to a demand. So a demand is named only if nothing else prevents a pass.
-    unmet = tuple(demand for demand in dict.fromkeys(account.demands) if demand not in account.used)
+    excused = frozenset(demand for demand in account.excused if demand.kind.is_subject)
+    met = account.used | excused
+    unmet = tuple(demand for demand in dict.fromkeys(account.demands) if demand not in met)
     gaps = tuple(account.gaps)
     if not violations and not gaps:
-        gaps = tuple(demand.make_gap() for demand in unmet)
+        gaps = tuple(make_gaps(unmet))
 
     if violations:
         verdict = Verdict.VIOLATED
@@ -126,7 +135,7 @@ def decide(account: Account) -> Decision:
         verdict = Verdict.UNKNOWN
         lacking = "; ".join(dict.fromkeys(reasons.values())) or "there is nothing that a property is about"
         gaps = (Gap(GapKind.UNCHECKED, shortened(f"no property was checked: {lacking}")),)
-    return Decision(verdict, properties, reasons, violations, gaps, unmet, frozenset(account.used))
+    return Decision(verdict, properties, reasons, violations, gaps, unmet, frozenset(account.used), excused)
 
 
 def report_gap(subject: str, kind: str, gap: Gap, details: Details | None = None, *, seconds: float = 0.0) -> Result:

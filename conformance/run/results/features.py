@@ -59,9 +59,11 @@ class AcceptedDifferences(Struct, frozen=True):
     new: list[str]
     """The keys of those that it lacks."""
     gone: list[str] = []
-    """In a command's last result, its keys that no input has, although their properties were checked."""
+    """In a command's last result, its keys that no input has, although the work would have shown them."""
     is_updated: bool = False
     """Whether the file was written after this result."""
+    too_wide: dict[str, list[str]] = {}
+    """Its keys that would accept too much, and therefore accept nothing, each with the keys to write in its place."""
 
 
 def merge_features(observations: Iterable[Feature]) -> list[Feature]:

@@ -46,9 +46,11 @@ class Result:
     input_error: InputError | None = None
     """What the message of an `invalid` result is made of."""
     unmet: tuple[Demand, ...] = ()
-    """What the user has named, and no work has used. It still prevents a pass after a violation or a gap is accepted."""
+    """The demands that no work has used. They still prevent a pass after a violation or a gap is accepted."""
     used: frozenset[Demand] = frozenset()
     """The demands that its work has checked or used."""
+    excused: frozenset[Demand] = frozenset()
+    """The subjects of its claim that have an excuse of their own."""
 
     def __post_init__(self) -> None:
         if not isinstance(self.details, Details):

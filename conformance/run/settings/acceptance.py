@@ -21,7 +21,8 @@ Besides the property, a key has these details:
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, NamedTuple
+from dataclasses import dataclass, field
+from typing import Any
 
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.findings import Finding
@@ -32,23 +33,50 @@ NO_NEW_DIFFERENCE = "no_new_difference"
 IS_ACCEPTED = "it is violated, which the file of --accepted allows"
 
 
-class _Acceptance(NamedTuple):
+@dataclass(slots=True)
+class Acceptance:
+    """The keys that the user accepts, and what the work of one job has learned about them."""
+
     keys: Collection[str]
-    found: dict[str, str]
+    found: dict[str, str] = field(default_factory=dict)
+    """The key and a message of each difference that has occurred, whether it is accepted or not."""
+    tested: set[str] = field(default_factory=set)
+    """The accepted keys whose differences the work would have shown."""
+    too_wide: dict[str, list[str]] = field(default_factory=dict)
+    """The accepted keys that would hide other differences, each with the narrow keys of those that have occurred."""
 
 
-_ACTIVE: ContextVar[_Acceptance | None] = ContextVar("acceptance", default=None)
+_ACTIVE: ContextVar[Acceptance | None] = ContextVar("acceptance", default=None)
 
 
 @contextmanager
-def accept_keys(keys: Collection[str]) -> Iterator[dict[str, str]]:
-    """Accept some differences in a block. The yielded mapping gets the key and a message of each that occurs, also of others."""
-    acceptance = _Acceptance(keys, {})
+def accept_keys(keys: Collection[str]) -> Iterator[Acceptance]:
+    """Accept some differences in a block."""
+    acceptance = Acceptance(keys)
     token = _ACTIVE.set(acceptance)
     try:
-        yield acceptance.found
+        yield acceptance
     finally:
         _ACTIVE.reset(token)
+
+
+def note_tested(is_tested: Callable[[str], bool]) -> None:
+    """Note the accepted keys whose differences the work would have shown. Only these can count as gone."""
+    if acceptance := _ACTIVE.get():
+        acceptance.tested.update(filter(is_tested, acceptance.keys))
+
+
+def reject_wide_key(key: str, instead: str | None) -> None:
+    """Note that the user's file must not have `key`, which would accept other differences besides the one with the key `instead`.
+
+    `instead` is None for a difference that cannot be accepted.
+    """
+    acceptance = _ACTIVE.get()
+    if acceptance is None or key == instead or key not in acceptance.keys:
+        return
+    narrow = acceptance.too_wide.setdefault(key, [])
+    if instead is not None and instead not in narrow:
+        narrow.append(instead)
 
 
 def is_accepting() -> bool:

@@ -5,6 +5,7 @@ lacking for each of the others. A required property is one more demand.
 """
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from msgspec import UNSET
 
@@ -51,7 +52,8 @@ def restore_account(result: Result) -> Account:
     """Return an account from which the verdicts of a result's properties follow, so that more can be added to it."""
     checked = list_checked(result)
     findings: list[AnyFinding] = [Finding(name, result.message) for name in checked if checked[name] is Verdict.VIOLATED]
-    return Account([*checked], findings, [*result.gaps], list_unchecked(result), demands=[*result.unmet], used={*result.used})
+    account = Account([*checked], findings, [*result.gaps], list_unchecked(result))
+    return replace(account, demands=[*result.unmet], used={*result.used}, excused={*result.excused})
 
 
 def format_property_counts(result: Result, *, has_zero: bool = True) -> str:

@@ -18,6 +18,7 @@ from kubeproof.impl.release import DEFAULT_RELEASE, KNOWN, PATCHES, SUPPORTED, R
 GivenRelease = str | float | None
 """A release as users write it. Without quotes, YAML and TOML read it as a number."""
 EXPECTED = "expected a version of Kubernetes, such as 1.35 or v1.35.2"
+_LATEST_MINOR = max(release.minor for release in SUPPORTED)
 _VERSION = re.compile(r"[vV]?1\.(?P<minor>[0-9]{1,2})(\.((?P<patch>[0-9]{1,3})|x))?([-+][\w.+-]+)?")
 
 
@@ -127,8 +128,11 @@ def parse_release(given: object) -> ReleaseChoice | None:
 
 
 def spell_release(given: object) -> str:
-    """Return a release as a text. As a number, 1.30 has lost its zero."""
-    return str(given).ljust(len("1.30"), "0") if isinstance(given, float) else str(given).strip()
+    """Return a release as a text. As a number, 1.30 has lost its zero, whereas 1.8 has not, since there is no release 1.80."""
+    text = str(given).strip()
+    if isinstance(given, float) and re.fullmatch(r"1\.[1-9]", text) and 10 * int(text[-1]) <= _LATEST_MINOR:
+        return f"{text}0"
+    return text
 
 
 def check_release(given: GivenRelease, where: str = "release") -> str | None:

@@ -75,9 +75,9 @@ def test_a_shipped_plan_counts_on_the_defaults_of_its_own_controllers(flag, verd
 
 
 def test_an_accepted_difference_stays_accepted_under_a_flag():
-    with accept_keys([]) as found:
+    with accept_keys([]) as acceptance:
         check_idle_autoscaler("autoscaler", "--v=2")
-    with accept_keys(found):
+    with accept_keys(acceptance.found):
         harmless, concerning = (check_idle_autoscaler("autoscaler", flag) for flag in ("--v=2", f"{TOLERANCE}=5"))
     assert (concerning.verdict, concerning.message) == (harmless.verdict, harmless.message)
 

@@ -51,8 +51,8 @@ def check_fork(bug, name, plan, test):
 @cache
 def find_bug(bug):
     """Return the result of the test that shows a bug, and the keys that would accept it."""
-    with accept_keys(()) as found:
-        return check_fork(bug, *BUGS[bug][0]), found
+    with accept_keys(()) as acceptance:
+        return check_fork(bug, *BUGS[bug][0]), acceptance.found
 
 
 @pytest.mark.parametrize("bug", sample(BUGS, ["ExceededSurge", "ResetVictim"]))

@@ -328,7 +328,7 @@ def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
 
 @pytest.mark.long
 def test_an_accepted_need_neither_fails_nor_holds(check):
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         assert check(CountOfPage, CountOfPage.row).verdict == "violated"
-    with accept_keys(found):
+    with accept_keys(acceptance.found):
         assert check(CountOfPage, CountOfPage.row).details.properties == {"no_new_difference": "holds"}

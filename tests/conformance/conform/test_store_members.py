@@ -189,10 +189,10 @@ class CachesRevision(Proxy):
 
 
 def test_a_member_that_is_right_alone_is_behind_another_one(check):
-    with accept_keys(["revisions"]) as found:
+    with accept_keys(["revisions"]) as acceptance:
         checked = check(CachesRevision, "revisions")
     assert "at http://second: read of pods/absent: expected at least revision" in checked.message
-    assert [*found] == ["revisions: behind_another_member"]
+    assert [*acceptance.found] == ["revisions: behind_another_member"]
     options = result.Options(only=re.compile("^revisions$"))
     assert result.check_store("http://second", options, Limits()).verdict == "holds"
 
@@ -585,9 +585,9 @@ def test_each_check_that_spans_a_fault_has_a_planted_bug():
 
 @pytest.mark.parametrize("bug", sample(ACROSS, ACROSS[:2]), ids=lambda bug: bug.__name__)
 def test_damage_to_what_was_written_before_a_fault_is_found(check, bug):
-    with accept_keys([bug.row]) as found:
+    with accept_keys([bug.row]) as acceptance:
         checked = check(bug, bug.row, OUTAGE)
-    [key] = found
+    [key] = acceptance.found
     assert re.fullmatch(f"{bug.row}: .*across a fault", key)
     assert checked.message.startswith("after the fault outage, at http://second: ")
     assert not checked.details.faults[0].survived
@@ -791,9 +791,9 @@ def test_a_failed_write_names_the_member_that_got_it(check):
 
 
 def test_a_known_difference_alone_can_be_accepted(check):
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         assert check(WrongHeaders, "linearizable").verdict == "violated"
-    assert found.keys() <= {*KNOWN}
+    assert acceptance.found.keys() <= {*KNOWN}
     with accept_keys(KNOWN):
         assert check(WrongHeaders, "linearizable", OUTAGE).verdict == "holds"
 
@@ -827,9 +827,9 @@ def test_a_stored_file_that_accepts_a_whole_need_still_works_for_one_endpoint(co
 
 def test_an_update_never_accepts_linearizable_as_a_whole(connect):
     connect(WrongValues)
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         checked = result.check_store("http://second", result.Options(only=re.compile("^linearizable$")), Limits())
-    assert (checked.property, "linearizable" in found) == ("linearizable", False)
+    assert (checked.property, "linearizable" in acceptance.found) == ("linearizable", False)
 
 
 # ---- recordings

@@ -104,3 +104,12 @@ def test_a_plan_whose_webhook_is_skipped_is_unknown(tmp_path):
     result = check_component(str(file), subject, Options(replay="no fault"), Limits())
     assert result.verdict is Verdict.UNKNOWN
     assert 'nothing serves the webhook "pods.example.com"' in result.message
+
+
+@pytest.mark.parametrize(("flags", "is_overridden"), [((), True), (("--leader-elect-lease-duration=15s",), False)])
+def test_the_duration_of_a_lease_is_the_programs_own_only_without_the_flag_of_the_harness(pretend, flags, is_overridden):
+    plan = read_plan(str(MANAGER.find_plans()["replicaset"]))
+    subject = pretend("1.34.3")
+    subject = subject._replace(command=(*subject.command, *flags))
+    assert make_operator(plan, subject).overrides_lease is is_overridden
+    assert not make_operator(plan, subject._replace(has_own_flags=True)).overrides_lease

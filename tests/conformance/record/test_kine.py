@@ -53,7 +53,7 @@ def test_a_recording_of_kine(address: str, tmp_path: Path) -> None:
     assert "the store has no versions of keys" in result.message
     violated = {name for name, verdict in dict(result.details["properties"]).items() if verdict != "holds"}  # type: ignore[call-overload]
     assert violated <= {"header_revision", "revision_monotone", "watch_bookmarkable", "linearizable"}
-    with accept_keys(()) as differences:
+    with accept_keys(()) as acceptance:
         check_file(path, None, Limits())
-    with accept_keys(differences):  # A conflict, such as a lost write, has no key.
+    with accept_keys(acceptance.found):  # A conflict, such as a lost write, has no key.
         assert check_file(path, None, Limits()).verdict == "holds"

@@ -8,6 +8,7 @@ from typing import Self
 import msgspec
 from msgspec import UNSET, Struct, StructMeta, UnsetType, structs
 
+from kubeproof.conformance.run.results.demands import SubjectCount
 from kubeproof.conformance.run.results.features import AcceptedDifferences
 from kubeproof.conformance.run.results.verdict import Verdict
 
@@ -26,6 +27,8 @@ class Details(Mapping[str, object], Struct, metaclass=_MappingStructMeta, kw_onl
     """The verdict of each property that was worked on, in the commands that have `--require`."""
     not_judged: dict[str, str] | UnsetType = UNSET
     """Each property that was not checked, with what is lacking for it."""
+    subjects: dict[str, SubjectCount] | UnsetType = UNSET
+    """If the claim is about several cases, processes, phases or parts: for each of these kinds, how many were checked."""
     accepted_differences: AcceptedDifferences | UnsetType = UNSET
     """With `--accepted`, which differences are accepted, new and gone."""
     cluster_release: str | UnsetType = UNSET

@@ -298,8 +298,8 @@ def test_a_pattern_that_matches_no_test_is_invalid():
 
 def test_an_accepted_mistake_fails_no_test():
     only = f"^{MISTAKES['no-timeout'][0]}$"
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         assert run_planted("no-timeout", only).verdict is Verdict.VIOLATED
-    with accept_keys(found):
+    with accept_keys(acceptance.found):
         result = run_planted("no-timeout", only)
     assert (result.verdict, result.details.violations) == (Verdict.HOLDS, [])

@@ -178,9 +178,9 @@ def test_a_stateful_set_may_recreate_its_revision_until_its_pods_are_removed(run
 
 @pytest.mark.usefixtures("short_plans", "no_shrinking")
 def test_an_accepted_mistake_neither_fails_nor_holds(planted):
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         assert check_generated(MANAGER, planted, Options(jobs=1), Limits()).verdict is Verdict.VIOLATED
-    with accept_keys(found):
+    with accept_keys(acceptance.found):
         result = check_generated(MANAGER, planted, Options(jobs=1), Limits())
     assert result.verdict is Verdict.HOLDS, result.message
     assert "replicas_are_reached" in result.details.not_judged

@@ -181,10 +181,10 @@ LATER = call(60_000, "Range", {"key": "x"}, resp=resp(4))
 
 
 def list_keys(path: Path, events: Events) -> set[str]:
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         verdicts = judged(path, events).details["properties"]
     assert verdicts["linearizable"] == "holds"  # type: ignore[index]
-    return {key.removeprefix("header_revision: ") for key in found if key.startswith("header_revision")}
+    return {key.removeprefix("header_revision: ") for key in acceptance.found if key.startswith("header_revision")}
 
 
 @pytest.mark.parametrize(
@@ -222,9 +222,9 @@ def test_a_difference_has_its_kind_and_its_operation(tmp_path: Path, events: Eve
     ],
 )
 def test_accepted_differences_hide_no_other(tmp_path: Path, events: Events, broken: str | None) -> None:
-    with accept_keys(()) as known:
+    with accept_keys(()) as acceptance:
         assert judged(tmp_path / "run", KNOWN).verdict is Verdict.VIOLATED
-    with accept_keys(known):
+    with accept_keys(acceptance.found):
         result = judged(tmp_path / "run", [*KNOWN, *events])
     assert result.verdict is (Verdict.VIOLATED if broken else Verdict.HOLDS)
     assert not broken or result.details["properties"][broken] == "violated"  # type: ignore[index]

@@ -162,9 +162,9 @@ def test_a_search_for_further_conflicts_that_ends_early_says_so(tmp_path: Path, 
 
 def test_no_accepted_key_lets_a_panic_or_a_conflict_pass(tmp_path: Path) -> None:
     for events in (event("panic", "m1", reason="panic: new"), kill() + put("c", 3) + watch(9) + progress(3) * 2):
-        with accept_keys(()) as found:
+        with accept_keys(()) as acceptance:
             check(tmp_path, STARTED + events)
-        with accept_keys({*found, "members_run", "linearizable"}):
+        with accept_keys({*acceptance.found, "members_run", "linearizable"}):
             assert check(tmp_path, STARTED + events)["verdict"] == "violated"
 
 

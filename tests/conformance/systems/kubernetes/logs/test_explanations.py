@@ -103,9 +103,9 @@ def test_an_accepted_write_hides_none_that_differs_otherwise(check, monkeypatch)
     events = record()
     line = plant_image(events)
     select(events, "create", "pods")[0]["requestObject"]["spec"]["hostname"] = "other"
-    with accept_keys([f"{ID}: unexplained replicaset-controller POST spec.hostname"]) as found:
+    with accept_keys([f"{ID}: unexplained replicaset-controller POST spec.hostname"]) as acceptance:
         result = check(events)
-    assert f"{ID}: unexplained replicaset-controller POST spec.containers.image" in found
+    assert f"{ID}: unexplained replicaset-controller POST spec.containers.image" in acceptance.found
     assert [violation.evidence[0].line for violation in result.details.violations if violation.property == ID] == [line]
 
 

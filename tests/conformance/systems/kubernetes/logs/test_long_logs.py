@@ -75,11 +75,11 @@ def test_a_short_log_has_only_its_result(tmp_path):
 
 def test_an_accepted_violation_is_not_told(tmp_path, told):
     path = write_log(tmp_path / "audit.log", record_violation())
-    with accept_keys(()) as found:
+    with accept_keys(()) as acceptance:
         check_file(path, None, Limits())
-    with accept_keys(found):
+    with accept_keys(acceptance.found):
         assert not check_file(path, None, Limits(), tell=told.append).details.violations
-    assert found
+    assert acceptance.found
     assert not told
 
 
