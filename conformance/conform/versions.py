@@ -24,19 +24,16 @@ built-in API that the cluster does not serve, because that may be the cause.
 
 import os
 import re
-import signal
 import subprocess
 from collections.abc import Iterator
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from functools import cache
 from tempfile import TemporaryDirectory
 
 from kubeproof.conformance.conform.configuration import find_configuration
 from kubeproof.conformance.operators.harness.control_plane.replacement import AUTOSCALER, Replacement
 from kubeproof.conformance.operators.harness.inputs import Operator
-from kubeproof.conformance.run.process.children import Watchdog
-from kubeproof.conformance.run.process.interruption import defer_signals
-from kubeproof.conformance.run.process.orphans import signal_group
+from kubeproof.conformance.run.process.program_output import read_answer
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS
 from kubeproof.impl.release import FEATURES_SINCE, Older
@@ -61,7 +58,7 @@ def read_minor(command: tuple[str, ...]) -> int | None:
         words.append(f"--config={os.devnull}")
     with TemporaryDirectory() as home, suppress(OSError, subprocess.TimeoutExpired):
         environment = inherit_environment(has_own_network=False) | {"HOME": home, "KUBECONFIG": os.devnull}
-        if found := re.search(rb"^Kubernetes v1\.(\d{1,3})\.", _read_output(words, environment), re.MULTILINE):
+        if found := re.search(rb"^Kubernetes v1\.(\d{1,3})\.", read_answer(words, environment, VERSION_S), re.MULTILINE):
             return _require_supported(command[0], int(found[1]))
     return None
 
@@ -88,19 +85,6 @@ def _require_supported(program: str, minor: int) -> int:
         problem = f"expected Kubernetes 1.{Older.UNSUPPORTED.until} or later, got 1.{minor}: {Older.UNSUPPORTED.sentence}"
         raise InvalidInput(program, None, problem)
     return minor
-
-
-def _read_output(words: list[str], environment: dict[str, str]) -> bytes:
-    null = subprocess.DEVNULL
-    with ExitStack() as stack:
-        with defer_signals():  # An interruption within Popen would lose a program that already runs.
-            run = subprocess.Popen(
-                words, env=environment, stdin=null, stdout=subprocess.PIPE, stderr=null, start_new_session=True
-            )
-            stack.enter_context(run)
-            stack.callback(signal_group, run.pid, signal.SIGKILL)
-            stack.callback(Watchdog(run.pid).close)
-        return run.communicate(timeout=VERSION_S)[0]
 
 
 def _list_words(operator: Operator) -> set[str]:

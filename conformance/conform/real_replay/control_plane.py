@@ -26,8 +26,10 @@ from kubeproof.conformance.record.etcd import server as etcd
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.run.process.orphans import signal_group
+from kubeproof.conformance.run.process.program_output import ProgramLog
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.text.credentials import conceal_output
+from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.serve.credentials import generate_certificate, write_certificate
 from kubeproof.conformance.systems.kubernetes.model.objects import DEFAULT
 from kubeproof.impl.client.requests import SERVICE_ACCOUNTS
@@ -84,9 +86,9 @@ class Process:
     ) -> None:
         self._guard = guard
         self._executable = executable
-        self._log = guard.folder / f"{secrets.token_hex(4)}-{Path(executable).name}.log"
+        self._log = ProgramLog()
         command = [executable, *arguments, *(f"--{name}={value}" for name, value in flags.items())]
-        with self._log.open("wb") as log:
+        with self._log.open_pipe() as log:
             try:
                 self.popen = subprocess.Popen(
                     command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True, **options
@@ -98,8 +100,8 @@ class Process:
     def require_running(self) -> None:
         """Raise Inconclusive if the process has exited."""
         if self.popen.poll() is not None:
-            lines = conceal_output(self._log.read_text(errors="replace")).strip().splitlines() or ["its log is empty"]
-            raise Inconclusive(f"{self._executable} has exited with code {self.popen.returncode}: {lines[-1]}")
+            lines = conceal_output(self._log.read_latest()).strip().splitlines() or ["its log is empty"]
+            raise Inconclusive(f"{self._executable} has exited with code {self.popen.returncode}: {shortened(lines[-1])}")
 
     def send_signal(self, number: int) -> None:
         """Signal the process and its children, since it may be a script around the real program."""

@@ -135,7 +135,7 @@ class Injector:
         member = member or self._cluster.members[0]
         endpoint = next(endpoint for endpoint in load.members.all if endpoint.name == member.name)
         aim = Aim(load, [endpoint], random, member)
-        offset = len(member.log.read())
+        offset = member.log.tell()
         with moment.reach(aim) if moment else nullcontext(False) as is_reached:
             outage.start(member)
             with self._record(outage.action, member, moment, offset, is_reached=is_reached and is_target):

@@ -27,6 +27,7 @@ from kubeproof.conformance.record.etcd.client import REQUEST_S, Client, Failed
 from kubeproof.conformance.record.etcd.member_log import MemberLog
 from kubeproof.conformance.run.process.children import Child, Watchdog
 from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.process.program_output import read_answer
 from kubeproof.impl.store.requests import RangeRequest
 
 START_S = 30.0
@@ -126,7 +127,7 @@ class Member:
         That is what clients see if a member crashes after a slow write that has not reached the disk.
         """
         assert self.process is not None
-        offset = len(self.log.read())
+        offset = self.log.tell()
         with ExitStack() as stack:
             if sys.platform == "linux" and self.is_running:
                 stack.enter_context(self.log.block())
@@ -215,12 +216,11 @@ def make_etcd_environment() -> dict[str, str]:
 
 def read_etcd_version(binary: str) -> str:
     """Return the version of a binary, such as 3.5.33. Raises EtcdFailed if it prints none."""
-    command = [binary, "--version"]
     try:
-        done = subprocess.run(command, env=make_etcd_environment(), capture_output=True, text=True, timeout=STOP_S, check=False)
+        answer = read_answer([binary, "--version"], make_etcd_environment(), STOP_S)
     except (OSError, subprocess.TimeoutExpired) as problem:
         raise EtcdFailed(f"{binary} does not run: {problem}") from problem
-    first = done.stdout.splitlines()[0] if done.stdout else ""
+    first = answer.partition(b"\n")[0].decode(errors="replace")
     if not first.startswith("etcd Version: "):
         raise EtcdFailed(f"{binary} --version: expected the version of etcd, got {first[:100]!r}")
     return first.removeprefix("etcd Version: ").strip()
@@ -237,8 +237,11 @@ def select_flags(binary: str, wanted: Mapping[str, object]) -> list[str]:
 
 
 def _accepts(binary: str, flag: str) -> bool:
+    null = subprocess.DEVNULL
     with suppress(OSError, subprocess.SubprocessError):
-        subprocess.run([binary, "--version", flag], env=make_etcd_environment(), capture_output=True, timeout=STOP_S, check=True)
+        subprocess.run(
+            [binary, "--version", flag], env=make_etcd_environment(), stdout=null, stderr=null, timeout=STOP_S, check=True
+        )
         return True
     return False
 

@@ -32,6 +32,8 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import items
 
 LINES_MAX = 400
 """How many log lines and error responses are kept from the start of each step, and again from the end of the test."""
+REPORTS_MAX = 10_000
+"""How many of the last errors of reconciles are kept, and how many runs of handlers."""
 
 
 class Ended(Exception):
@@ -58,7 +60,7 @@ class Log:
         """By step and request, those whose last attempt has failed."""
         self.errors: dict[ErrorResponse, None] = {}
         self.reconciles = ErrorReader()
-        self.handler_runs: list[HandlerRun] = []
+        self.handler_runs = deque[HandlerRun](maxlen=REPORTS_MAX)
         self.limits: list[tuple[FaultLimit, FaultKind]] = []
         self.judged = 0
         """The number of writes that have been checked."""
@@ -100,6 +102,7 @@ class Log:
         if kind == "log" and not self._test.faults:
             moment = step, len(self._cluster.writes), self._cluster.wall.read()
             self.reconciles.read(text, *moment)
+            del self.reconciles.errors[:-REPORTS_MAX]
             if run := read_handler_run(text, *moment):
                 self.handler_runs.append(run)
         is_line = kind in ("log", "error", "stub")

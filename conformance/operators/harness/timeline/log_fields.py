@@ -6,12 +6,15 @@ differ only in how they quote a key and its value. No JSON parser is used, since
 
 import json
 import re
+from collections import deque
 
 COLOUR = re.compile(r"\x1b\[[\d;]*m")
 FIELD = re.compile(r'"?([\w.]+)"?(?:(?<="):\s?|=)(?:"((?:[^"\\]|\\.)*)"?|([^\s,{}"]+))')
 """A key with its quoted or bare value. The closing quote is missing if a long line was cut."""
 ERROR_KEYS = "error", "err", "error.message", "message", "msg"
 """The keys that may have the error, the best first."""
+BLOCK_LINES_MAX = 100
+"""Of a value with more lines, only the last ones are kept."""
 
 
 def read_fields(line: str) -> dict[str, str]:
@@ -26,7 +29,7 @@ class KlogJoiner:
 
     def __init__(self) -> None:
         self._head = ""
-        self._block: list[str] = []
+        self._block = deque[str](maxlen=BLOCK_LINES_MAX)
 
     def join(self, line: str) -> str:
         """Return the entry that ends with this line, or "" if a later line continues it."""
@@ -35,6 +38,6 @@ class KlogJoiner:
             return ""
         if self._head and line.startswith(" >"):
             line = self._head + json.dumps("; ".join(self._block), ensure_ascii=False) + line.removeprefix(" >")
-        self._block = []
+        self._block.clear()
         self._head = line.removesuffix("<") if line.endswith("=<") else ""
         return "" if self._head else line
