@@ -30,6 +30,7 @@ AFTER = """\
 
 # Ticket 1.
 'b' = 'a # in a text'  # until May
+# No longer accepted: d = "two\\nlines ["
 # ticket 2
 absent = [
     # not yet
@@ -55,11 +56,12 @@ def test_the_comments_of_a_removed_list_stay():
     assert update_text(BEFORE, {}, {"absent"}, {}).endswith("# not yet\n# ticket 3\n# Ticket 4.\n# end\n# The last line.\n")
 
 
-def test_the_comment_of_a_removed_entry_stays_as_it_was_written():
-    assert update_text('a = "x" ## Ticket 5.\nb = "y" #6\n', {}, {"a", "b"}, {}) == "## Ticket 5.\n#6\n"
+def test_the_reason_and_the_comment_of_a_removed_entry_stay():
+    updated = update_text('a = "x" ## Ticket 5.\nb = "y" #6\n', {}, {"a", "b"}, {})
+    assert updated == '# No longer accepted: a = "x"\n## Ticket 5.\n# No longer accepted: b = "y"\n#6\n'
 
 
-def test_updates_give_valid_toml_and_leave_no_line_of_a_removed_entry():
+def test_updates_give_valid_toml_without_the_removed_entries():
     random = Random(1)
     names = ["a", 'b "#"', "c ]", "d\\", "e\x7f\x1b", "é\n"]
     text = ""

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubeproof.conformance.run.results.decision import Account, decide
-from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.demands import Demand, DemandKind, SubjectCount
 from kubeproof.conformance.run.results.findings import Excuse, Finding, Releases, accept, apply_excuses
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -112,3 +112,25 @@ def test_a_demand_for_several_inputs_needs_only_one_that_uses_it():
     assert report_unmet([LIMIT], [idle, using]) == []
     assert [(result.subject, result.verdict) for result in report_unmet([LIMIT, LIMIT], [idle])] == [("api-writes", "unknown")]
     assert [add_demands(result, [LIMIT]).verdict for result in (idle, using)] == ["unknown", "holds"]
+
+
+CASES = [Demand(DemandKind.CASE, f"job-{number}") for number in range(6)]
+
+
+@settings(derandomize=True, max_examples=60)
+@given(st.sets(st.sampled_from(CASES)), st.sets(st.sampled_from(CASES)))
+def test_a_pass_needs_each_subject_checked_or_excused(used, excused):
+    result = decide(Account(["a"], demands=[*CASES], used=used, excused=excused)).make_result("corpus", "check")
+    assert bool(result) == (used | excused == {*CASES})
+    assert result.details.subjects == {"case": SubjectCount(6, len(used - excused), len(excused))}
+    again = decide(restore_account(result)).make_result("corpus", "check")
+    assert (again.verdict, again.details.subjects) == (result.verdict, result.details.subjects)
+
+
+def test_many_unchecked_subjects_are_one_gap():
+    [gap] = decide(Account(["a"], demands=[*CASES], used={CASES[0]})).gaps
+    assert gap.reason.startswith("5 cases were not checked: job-1, job-2, job-3 and 2 more; ")
+
+
+def test_what_the_user_has_named_has_no_excuse():
+    assert decide(Account(["a"], demands=[LIMIT], excused={LIMIT})).verdict == "unknown"
