@@ -29,8 +29,13 @@ def check_satisfiability(script: str, limit_s: float) -> bool | None:
     """Return whether an SMT-LIB script is satisfiable, or None after so many seconds of work. Other text raises."""
     import cvc5
 
+    class Listener(cvc5.Terminator):  # type: ignore[misc]
+        def terminate(self) -> bool:
+            return False  # Python handles signals only while it runs, and cvc5 passes the KeyboardInterrupt on.
+
     manager = cvc5.TermManager()
     solver = cvc5.Solver(manager)
+    solver.setTerminator(Listener())
     timeout = Timeout()
     solver.setOption("rlimit-per", str(ceil(limit_s * WORK_PER_S)))
     solver.setOption("tlimit-per", str(timeout.milliseconds))

@@ -3,7 +3,7 @@
 One query, or the expansion of one formula, can take minutes, so checks between tasks are not enough. The limit is set for a
 block, like the context of `decimal`, since it would otherwise be an argument of nearly every function of this package.
 
-The clock only ever stops the work. Budgets decide its result (budgets.py).
+The clock only ever stops the work. Budgets decide its result (budgets.py). Ctrl-C stops it at the same places (interruption.py).
 """
 
 import time
@@ -14,6 +14,8 @@ from math import ceil, inf
 from typing import Any
 
 import z3
+
+from kubeproof.models.logic.interruption import check_interruption, guard_interruption, solve_interruptibly
 
 Countdown = Callable[[], float]
 """Returns the seconds that remain, and raises an exception of its choice if none do."""
@@ -33,13 +35,15 @@ def limit_time(countdown: Countdown, on_stall: Callable[[], None] = lambda: None
     """Apply the limit within the block, besides those of outer blocks. `on_stall` may raise if a query reaches the backstop."""
     token = _limits.set((*_limits.get(), (countdown, on_stall)))
     try:
-        yield
+        with guard_interruption():
+            yield
     finally:
         _limits.reset(token)
 
 
 def check_time() -> float:
     """Return the seconds that remain, or raise the exception of a limit that is reached."""
+    check_interruption()
     return min([countdown() for countdown, _ in _limits.get()], default=inf)
 
 
@@ -66,7 +70,7 @@ def solve_in_time(solver: Any, assumptions: Sequence[Any] = ()) -> Any:
     timeout = Timeout()
     solver.set("timeout", timeout.milliseconds)
     try:
-        outcome = solver.check(*assumptions)
+        outcome = solve_interruptibly(solver, assumptions)
     except z3.Z3Exception as error:
         _require_memory(str(error))
         raise
