@@ -14,6 +14,7 @@ from pathlib import Path
 from types import ModuleType
 
 from kubeproof.conformance.explore import saving
+from kubeproof.conformance.explore.lazy_imports import resolve_names
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.results.result import InvalidInput
 
@@ -77,7 +78,16 @@ class File:
         if has_null:  # Python's own error names no file
             raise self.make_error("expected Python, got a binary file", line=1)
         spec.loader.exec_module(module)
+        self._resolve_lazy_imports()
         return module
+
+    def _resolve_lazy_imports(self) -> None:
+        """Run them while the folder leads the search path. One may bind the model that is meant, or add to a design."""
+        resolved: set[str] = set()
+        while modules := {name: each for name, each in self._find_loaded_modules().items() if name not in resolved}:
+            resolved.update(modules)
+            for module in modules.values():
+                resolve_names(vars(module), vars(module))
 
     def _find_loaded_modules(self) -> dict[str, ModuleType]:
         """Return the modules from the file's folder, by name."""

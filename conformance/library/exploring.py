@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from annotationlib import Format
 from collections.abc import Callable, Mapping
 from inspect import signature
 from typing import TYPE_CHECKING, Literal
@@ -145,5 +146,5 @@ def _select_parameters(model: str, arguments: Mapping[str, object]) -> dict[str,
     if not given:
         return {}
     with import_model(model) as own:
-        parameters = signature(own.build).parameters if isinstance(own, OwnModel) else {}
+        parameters = signature(own.build, annotation_format=Format.FORWARDREF).parameters if isinstance(own, OwnModel) else {}
     return {name: value for name, value in given.items() if name in parameters}

@@ -1,6 +1,7 @@
 """Takes the same steps in a specification and in a user's implementation, and shortens a run in which the two differ."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing
 from typing import Any, NamedTuple
@@ -50,7 +51,7 @@ class Lockstep:
 
     def _select_driver_arguments(self) -> dict[str, Any]:
         """Return the elements of each sort, and the initial value of each symbol, that the driver has a parameter for."""
-        wanted = inspect.signature(self._make_driver).parameters
+        wanted = inspect.signature(self._make_driver, annotation_format=Format.FORWARDREF).parameters
         sorts = {name: list(elements) for name, elements in self.interpreter.header().sorts.items() if name in wanted}
         symbols = [symbol.name for symbol in self.interpreter.spec.symbols if symbol.name in wanted]
         return sorts | {name: self.interpreter.read(name) for name in symbols}

@@ -6,6 +6,7 @@ without it. Other sizes, such as the number of members or of messages in flight,
 
 import dis
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -172,7 +173,7 @@ def _reads_argument(scenario: Scenario, key: str) -> bool:
 
 def _vary(scenario: Scenario, key: str) -> list[Scenario]:
     """Return the scenario without what a setting turns on, or with another amount of it. It may turn nothing on."""
-    parameters = inspect.signature(scenario.maker()).parameters
+    parameters = inspect.signature(scenario.maker(), annotation_format=Format.FORWARDREF).parameters
     guards_nothing = GUARDED.get(key) in parameters and not scenario.options.get(GUARDED[key])
     if key in (*LIMITS, *GUARDS, *CHECKS) and not guards_nothing:
         return []

@@ -10,6 +10,7 @@ Such a file is a program, so only the command line can name it, not a scenario f
 from __future__ import annotations
 
 import sys
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, redirect_stdout, suppress
 from inspect import signature
@@ -131,7 +132,7 @@ def _find_function(path: str, module: ModuleType, name: str) -> Callable[..., Mo
         defined = [key for key, value in vars(module).items() if getattr(value, "__module__", None) == MODULE]
         raise InvalidInput(path, None, f"expected a function {name}, which returns a Model{suggest_similar(name, defined)}")
     line = getattr(getattr(found, "__code__", None), "co_firstlineno", None)
-    for key, parameter in signature(found).parameters.items():
+    for key, parameter in signature(found, annotation_format=Format.FORWARDREF).parameters.items():
         if parameter.default is parameter.empty and parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             raise InvalidInput(path, line, f"{name}: expected a default value for the argument {key}")
     function: Callable[..., Model] = found

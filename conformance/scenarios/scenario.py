@@ -11,6 +11,7 @@ the reference, and has a *control*: the same scenario without the bug, which mus
 """
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -122,7 +123,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     def format_settings(self) -> str:
         """Return the options and sizes that are in effect, as `--set` takes them."""
-        parameters = inspect.signature(self.maker()).parameters
+        parameters = inspect.signature(self.maker(), annotation_format=Format.FORWARDREF).parameters
         defaults = {key: parameter.default for key, parameter in parameters.items() if type(parameter.default) is str}
         settings = {key: value for key, value in {**defaults, **self.options, **self.size}.items() if value != ""}
         if find_effective_sizes := getattr(self.maker(), "find_effective_sizes", None):
@@ -403,7 +404,7 @@ def validate_scenario(name: str, scenario: Scenario, settings: Iterable[str] = (
 
 
 def _validate(scenario: Scenario, settings: Iterable[str]) -> Scenario:
-    known = inspect.signature(scenario.maker()).parameters
+    known = inspect.signature(scenario.maker(), annotation_format=Format.FORWARDREF).parameters
     sizes = {key: parameter.default for key, parameter in known.items() if type(parameter.default) is int}
     options = {key: parameter.default for key, parameter in known.items() if type(parameter.default) in (bool, str)}
     _require_known("size", scenario.size, sizes)

@@ -1,6 +1,5 @@
 """Actions: parameters, named guards and updates. A symbol that an action does not update keeps its value."""
 
-import inspect
 from collections.abc import Callable, Collection
 from typing import Any
 
@@ -22,6 +21,7 @@ from kubeproof.models.logic.formulas import (
 )
 from kubeproof.models.logic.hypotheses import Hypothesis, check_hypothesis
 from kubeproof.models.logic.rewriting import Update, substitute
+from kubeproof.models.logic.signatures import read_annotations
 
 ANY = object()
 """Stands for every element in the arguments of `add`, `remove` and `assign`."""
@@ -165,12 +165,13 @@ class Action:
 
 def annotated_variables(function: Callable[..., object], besides: str | None = None) -> tuple[Variable, ...]:
     """Return one variable for each parameter of a declaration except `besides`. The annotation of the parameter is its sort."""
-    parameters = [each for each in inspect.signature(function, eval_str=True).parameters.values() if each.name != besides]
-    for each in parameters:
-        if not is_sort(each.annotation):
+    variables = []
+    for parameter, sort in read_annotations(function, besides).items():
+        if not is_sort(sort):
             name = getattr(function, "__name__", "function")
-            raise LanguageError(f"{name}: annotate the parameter {each.name} with its sort, as in {each.name}: Node")
-    return tuple(Variable(each.name, each.annotation) for each in parameters)
+            raise LanguageError(f"{name}: annotate the parameter {parameter} with its sort, as in {parameter}: Node")
+        variables.append(Variable(parameter, sort))
+    return tuple(variables)
 
 
 def sentence_of(function: Callable[..., object]) -> str:

@@ -4,11 +4,12 @@ A sort is a class: `class Node(Element)` declares it, and `Node` annotates the v
 formulas: `& | ~ >>` (implication), `== !=`, and `< <= > >=` for ordered sorts. Real also has `+ - *`.
 """
 
-import inspect
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any, ClassVar
+
+from kubeproof.models.logic.signatures import read_parameters
 
 
 class LanguageError(TypeError):
@@ -375,7 +376,7 @@ def variables_of(body: Callable[..., object], sorts: Sequence[Sort]) -> tuple[Va
     if isinstance(body, Symbol):
         names = [f"x{place}" for place in range(len(body.sorts))]
     else:
-        names = [name for name, each in inspect.signature(body).parameters.items() if each.default is each.empty]
+        names = [name for name, each in read_parameters(body).items() if each.default is each.empty]
     if len(sorts) == 1:
         sorts = [sorts[0]] * len(names)
     if len(sorts) != len(names):

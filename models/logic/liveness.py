@@ -17,7 +17,6 @@
 A function that is given for an action names those of the action's parameters that it needs.
 """
 
-import inspect
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -40,6 +39,7 @@ from kubeproof.models.logic.formulas import (
 )
 from kubeproof.models.logic.hypotheses import Hypothesis, check_hypothesis, select_named
 from kubeproof.models.logic.rewriting import free_variables
+from kubeproof.models.logic.signatures import read_parameters
 from kubeproof.models.logic.specification import Specification, check_name
 from kubeproof.models.logic.theorems import (
     Assumptions,
@@ -165,7 +165,7 @@ class Liveness:
             raise LanguageError(f"{action} is restricted or fair already: call stop or calms once, and before fair")
 
     def _restrict(self, action: str, function: OfParameters, variables: Sequence[Variable]) -> Restriction:
-        parameters = find_parameters(self._spec.find_action(action), tuple(inspect.signature(function).parameters))
+        parameters = find_parameters(self._spec.find_action(action), tuple(read_parameters(function)))
         formula = check_formula(function(*map(read_parameter, parameters)))
         _check_variables(f"a condition on {action}", formula, [*variables, *parameters])
         return Restriction(parameters, formula)

@@ -1,6 +1,5 @@
 """A design: the kinds, decisions and properties that a user declares, and the decisions of its environment."""
 
-import inspect
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
@@ -8,6 +7,7 @@ from typing import Any
 
 from kubeproof.models.logic.actions import sentence_of
 from kubeproof.models.logic.formulas import TRUE, Formula, LanguageError
+from kubeproof.models.logic.signatures import read_annotations, read_parameters
 from kubeproof.models.typed_store.decisions import (
     Actor,
     Decision,
@@ -202,7 +202,7 @@ class Design:
         target = Version(f"enqueued_{kind.label.lower()}", kind)
         if function is None:
             return Handler(target, TRUE)
-        if not callable(function) or len(inspect.signature(function).parameters) != 2:
+        if not callable(function) or len(read_parameters(function)) != 2:
             raise LanguageError("watch: handler: expected a function such as `lambda secret, app: app.secret == secret.name`")
         condition = check_condition(function(Object(version), Object(target)), "watch: handler")
         if _reads_others(condition, version, target):
@@ -298,7 +298,7 @@ class Design:
         name = function.__name__
         if name in self.properties or name in self.goals:
             raise LanguageError(f"{self.name} already has a property {name}")
-        annotations = {key: each.annotation for key, each in inspect.signature(function, eval_str=True).parameters.items()}
+        annotations = read_annotations(function)
         parameters = [self._read_parameter(name, key, annotation) for key, annotation in annotations.items()]
         arguments = [Object(each) if isinstance(each, Version) else each for each in parameters]
         condition = check_condition(function(*arguments), name)

@@ -1,12 +1,12 @@
 """The `do` of a decision. It records the calls of the user's function, which runs once, with variables instead of objects."""
 
-import inspect
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from kubeproof.models.logic.actions import sentence_of
 from kubeproof.models.logic.formulas import FALSE, TRUE, Formula, LanguageError
+from kubeproof.models.logic.signatures import read_parameters
 from kubeproof.models.typed_store.decisions import (
     Actor,
     Assignment,
@@ -211,7 +211,7 @@ class Reconcile:
 
 def record(function: Callable[..., object], do: Reconcile, name: str, origin: Origin) -> Decision:
     """Run a user's function, and return its decision."""
-    if len(inspect.signature(function).parameters) != 1:
+    if len(read_parameters(function)) != 1:
         raise LanguageError(f"{name}: expected the single parameter `do`; get objects with `do.get`, and values with `do.any`")
     if function(do) is not None:
         raise LanguageError(f"{name}: a decision returns nothing; it ends with a write, such as `do.update`")

@@ -5,6 +5,7 @@ and the back button need nothing here. A place can only choose among scenarios a
 """
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from io import BytesIO
@@ -232,7 +233,7 @@ def list_settings(scenario: Scenario) -> list[Setting]:
     if scenario.system == FAILOVER:
         sentences = {"workload": documented.WORKLOADS, "fault": documented.FAULTS}
     settings = []
-    for name, parameter in inspect.signature(maker).parameters.items():
+    for name, parameter in inspect.signature(maker, annotation_format=Format.FORWARDREF).parameters.items():
         if scenario.system == FAILOVER and name in OF_SEARCH:
             continue
         value = {**scenario.size, **scenario.options}.get(name, parameter.default)

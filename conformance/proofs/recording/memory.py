@@ -9,6 +9,7 @@ from itertools import chain
 from types import BuiltinMethodType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any
 
+from kubeproof.conformance.explore.lazy_imports import is_lazy, resolve_lazy
 from kubeproof.conformance.proofs.recording.calls import is_users
 
 SCALARS = str | bytes | int | float | None
@@ -83,8 +84,11 @@ class Snapshot:
 
     def find_change(self) -> str | None:
         """Return a variable that has another value by now, or from which a changed object could be reached."""
-        for read_variables, before in self._scopes:
+        for read_variables, variables in self._scopes:
             now = select_variables(read_variables())
+            # The first use of a lazy import replaces its proxy, which is no change.
+            used = {name: resolve_lazy(value) for name, value in variables.items() if not is_lazy(now.get(name))}
+            before = select_variables(variables | used)
             for name in now | before:
                 if name not in now or name not in before or _identify([now[name]]) != _identify([before[name]]):
                     return name

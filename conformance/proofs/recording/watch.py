@@ -15,6 +15,7 @@ from pathlib import Path
 from types import FrameType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NoReturn
 
+from kubeproof.conformance.explore.lazy_imports import resolve_names
 from kubeproof.conformance.proofs.recording import calls
 from kubeproof.conformance.proofs.recording.closures import Closures
 from kubeproof.conformance.proofs.recording.constants import Statement, find_unstable
@@ -493,7 +494,9 @@ class Watch:
 
     def _note_constants(self, frame: FrameType) -> None:
         """A declaration in a loop or in a factory is meant to see the variables as they are at that time."""
-        for name in sorted({each.argval for each in dis.get_instructions(frame.f_code) if each.opname == "LOAD_GLOBAL"}):
+        names = sorted({each.argval for each in dis.get_instructions(frame.f_code) if each.opname == "LOAD_GLOBAL"})
+        resolve_names(frame.f_globals, names)
+        for name in names:
             key = frame.f_code.co_filename, name
             self._constants.pop(key, None)
             if self._is_in_definition and name in frame.f_globals:

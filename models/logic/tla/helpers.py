@@ -4,6 +4,7 @@ Only a part with exactly the helper's structure is replaced, so a wrong guess co
 """
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import product
@@ -56,8 +57,8 @@ def find_helpers(spec: Specification, namespace: Mapping[str, object]) -> list[H
 
 
 def _call_with_variables(spec: Specification, name: str, function: Callable[..., object]) -> Iterator[Helper]:
-    signature = inspect.signature(function)
-    if signature.return_annotation not in (Formula, "Formula") or len(signature.parameters) > PARAMETERS_MAX:
+    signature = inspect.signature(function, annotation_format=Format.STRING)
+    if str(signature.return_annotation).rpartition(".")[2] != "Formula" or len(signature.parameters) > PARAMETERS_MAX:
         return
     for sorts in product(spec.sorts, repeat=len(signature.parameters)):
         parameters = tuple(map(Variable, signature.parameters, sorts))
