@@ -12,7 +12,15 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from kubeproof.conformance.conform.components import GENERATED, PLANS, Component, add_flags, choose_flags_for_cuts, get_batching_s
+from kubeproof.conformance.conform.components import (
+    GENERATED,
+    PLANS,
+    Component,
+    add_flags,
+    choose_flags_for_cuts,
+    get_batching_s,
+    overrides_lease,
+)
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
@@ -306,6 +314,7 @@ def make_operator(plan: Plan, subject: ComponentUnderTest, older: tuple[str, ...
     return operator._replace(
         command=_complete_command(subject.command, plan),
         flags_for_cuts=choose_flags_for_cuts(subject.command),
+        overrides_lease=overrides_lease(subject.command),
         older=older and _complete_command(older, plan),
         configuration="" if file is None else adapt_configuration(file),
     )

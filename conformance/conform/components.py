@@ -32,11 +32,12 @@ HOW_TO_GET = "install kubernetes-server from conda-forge, or download it from ht
 CONFINING = {"--kubeconfig": "{kubeconfig}", "--secure-port": "0"}
 """The flags that keep a component in the cluster of its test, and its listener off. They come last, so they always count."""
 REJECTED = {"--master": "each test has an API server of its own", "--controllers": "`replaces` in the plan chooses them"}
+LEASE_DURATION = "--leader-elect-lease-duration"
 DEFAULTS = {
     "--kube-api-qps": "1000",
     "--kube-api-burst": "1000",
     # A busy machine must not cost the leader its Lease. The harness lets it expire.
-    "--leader-elect-lease-duration": "1200s",
+    LEASE_DURATION: "1200s",
     "--leader-elect-renew-deadline": "1000s",
     "--leader-elect-retry-period": "300s",
 }
@@ -145,6 +146,11 @@ def add_flags(command: Sequence[str], replaces: Sequence[str], minor: int | None
 def choose_flags_for_cuts(command: Sequence[str]) -> tuple[str, ...]:
     """Return the flags that give a component a short Lease, unless the user's command times its election."""
     return () if read_flags(command).keys() & read_flags(USUAL_ELECTION).keys() else USUAL_ELECTION
+
+
+def overrides_lease(command: Sequence[str]) -> bool:
+    """Whether `add_flags` replaces the duration of the component's Lease."""
+    return LEASE_DURATION not in read_flags(command)
 
 
 def get_batching_s(replaces: Sequence[str]) -> float:

@@ -185,6 +185,8 @@ class Operator(NamedTuple):
     container: OwnContainer | None = None
     flags_for_cuts: tuple[str, ...] = ()
     """Further arguments in the tests that wait for a lock to expire. They shorten its duration."""
+    overrides_lease: bool = False
+    """Whether kubeproof has added a flag with the duration of its Lease, so that the tests do not show its own."""
 
     @property
     def release(self) -> Release:

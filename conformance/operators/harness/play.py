@@ -141,7 +141,15 @@ class Execution:
         self._launcher = Launcher(site, test, cluster, self._lock_step, self._log)
         self._deployment = Deployment(self._launcher, test, cluster, self._election, self._lock_step, self._log)
         self._supervisor = Supervisor(self._deployment, self._launcher, test, self._election, self._lock_step, self._log)
-        self._shutdowns = Shutdowns(self._launcher, self._election, self._lock_step, self._log, self._sleep, test.patience_s)
+        self._shutdowns = Shutdowns(
+            self._launcher,
+            self._election,
+            self._lock_step,
+            self._log,
+            self._sleep,
+            test.patience_s,
+            overrides_lease=site.operator.overrides_lease,
+        )
         self._other_party = OtherParty(cluster, self._lock_step, self._log)
         self._states: list[State | None] = []
         self._converged: list[tuple[int, int]] = []

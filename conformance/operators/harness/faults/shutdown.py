@@ -32,6 +32,8 @@ class Shutdowns:
         log: Log,
         sleep: Callable[[float], Awaitable[None]],
         patience_s: float,
+        *,
+        overrides_lease: bool,
     ) -> None:
         self._launcher = launcher
         self._election = election
@@ -39,6 +41,7 @@ class Shutdowns:
         self._log = log
         self._sleep = sleep
         self._patience_s = patience_s
+        self._overrides_lease = overrides_lease
         self.has_released_lock = False
         self.kept_lock: Lock | None = None
         self._last_write: Call | None = None
@@ -84,7 +87,7 @@ class Shutdowns:
             return
         self.kept_lock = lock
         if leader.process.exit_code is not None:  # Else it has got the warning that it does not exit.
-            wait = f"for up to {lock.duration_s:g} s" if lock.duration_s else "until that expires"
+            wait = f"for up to {lock.duration_s:g} s" if lock.duration_s and not self._overrides_lease else "until that expires"
             self._log.warn(
                 f"{self._log.title} does not release {lock} at SIGTERM, so each rolling update leaves it without a leader "
                 f"{wait}: stop its work, release the lock, and only then exit"
