@@ -523,6 +523,7 @@ def _check_stream(
         if conclusion.themes:
             details.themes = [*conclusion.themes]
         account.gaps += conclusion.gaps
+        account.extend(conclusion.subjects or Account())
         remarks += conclusion.remarks
     if is_accepting():
         rejections = [each for each in rejections if not _is_accepted(each, account)]

@@ -83,6 +83,8 @@ class Conclusion(NamedTuple):
     gaps: Sequence[Gap]
     remarks: Sequence[str]
     themes: Sequence[Feature] = ()
+    subjects: Account | None = None
+    """The subjects of its claim, with those that it has checked or excused."""
 
 
 @runtime_checkable
