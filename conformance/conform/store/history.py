@@ -28,6 +28,7 @@ from kubeproof.conformance.systems.etcd.histories.judge import judge
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.histories.subjects import HEADER_REVISION, LINEARIZABLE, MONOTONE
+from kubeproof.conformance.systems.etcd.histories.wide_keys import reject_wide_keys
 from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
 
 NEED_OF = {
@@ -85,7 +86,7 @@ class History:
     def check(self, *, is_cut_short: bool = False) -> Checked:
         """Check the history, once its load has ended. If it `is_cut_short`, its watches had no time to catch up."""
         try:
-            recording = _omit_compactions(read_run("the history", iter([self._file.getvalue()])))
+            recording = _omit_compactions(read_run("the history", iter([self._file.getvalue()]), needs_versions=False))
             _forget_unused(recording)
             decision = decide(judge(recording, self._probe.limits).account)
         except InvalidInput as error:
@@ -97,6 +98,7 @@ class History:
                 continue
             key = make_key(finding)
             distinct.setdefault(finding.message if key == LINEARIZABLE else key, finding)
+        reject_wide_keys(distinct.values(), lambda finding: make_key(self._convert(finding)))
         findings = [*map(self._convert, distinct.values())]
         if FUTURE in self._failures:
             message = "a read at a revision that the store had already returned fails, as if that revision were in the future"

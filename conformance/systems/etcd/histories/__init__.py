@@ -14,6 +14,7 @@ response, which may or may not have taken effect. `kubeproof check` enters at ju
 - promises.py, watches.py, causality.py and expiry.py check the other guarantees against the timeline.
 - subjects.py finds the guarantees that the history has not exercised, which are not reported to hold.
 - circumstances.py names the member of each finding, and the fault before it (faults.py).
+- wide_keys.py names the accepted keys that would hide other violations.
 
 Very long histories take a fast path (long.py): records/ parses them into arrays, compiled/ finds the suspicious parts, and
 excerpt/ passes only these to the checks above.

@@ -43,6 +43,11 @@ class Deadline(NamedTuple):
     cause: str
     is_revoked: bool
 
+    @property
+    def kind(self) -> str:
+        """The kind of the violation if a lease outlives it."""
+        return "after its revocation" if self.is_revoked else "after its ttl"
+
 
 def find_missed(deadlines: Iterable[Deadline], request: Period) -> Deadline | None:
     """Return the deadline that a lease has missed if it exists at some time during a request."""

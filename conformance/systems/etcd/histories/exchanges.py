@@ -228,13 +228,21 @@ def convert_pair(kv: recorded.KeyValue) -> Pair:
 
 def forget_versions(results: Iterable[Result | None]) -> None:
     """Mark the versions of all pairs in some results as not recorded."""
+    for pairs in _iter_lists_of_pairs(results):
+        pairs[:] = [replace(pair, version=NO_VERSION) for pair in pairs]
+
+
+def has_versions(results: Iterable[Result | None]) -> bool:
+    """Return whether a pair in some results has a version."""
+    return any(pair.version > 0 for pairs in _iter_lists_of_pairs(results) for pair in pairs)
+
+
+def _iter_lists_of_pairs(results: Iterable[Result | None]) -> Iterator[list[Pair]]:
     for result in results:
         if result is not None:
-            for pairs in (result.pairs, result.previous):
-                if pairs:
-                    pairs[:] = [replace(pair, version=NO_VERSION) for pair in pairs]
+            yield from filter(None, (result.pairs, result.previous))
             if result.txn is not None:
-                forget_versions(result.txn.results or ())
+                yield from _iter_lists_of_pairs(result.txn.results or ())
 
 
 def mark_omitted_leases(request: object, response: object) -> bool:

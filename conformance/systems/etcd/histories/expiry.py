@@ -8,7 +8,7 @@ lease must live, and deadlines.py by when it must have expired.
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.histories.deadlines import Period, find_missed
-from kubeproof.conformance.systems.etcd.histories.leases import may_delete
+from kubeproof.conformance.systems.etcd.histories.leases import classify_expiry, may_delete
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, OTHERS, Operation
 from kubeproof.conformance.systems.etcd.histories.order import SERVER, OrderedOperation, list_written_keys
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
@@ -55,11 +55,12 @@ def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
         else:
             continue
         granted = _find_grant(recording, grants, lease, revision)
-        guaranteed_until = (
+        guaranteed_until = [
             until for renewed, until in recording.renewals.get(lease, ()) if granted.begin <= renewed < min(time, granted.end)
-        )
+        ]
         if (early_ms := max(guaranteed_until, default=0) - time) > 0:
-            yield Broken(proof, f"lease {lease} has expired {early_ms} ms too early", absence=Absence((lease,), time))
+            kind = classify_expiry(min(guaranteed_until), time)
+            yield Broken(proof, f"lease {lease} has expired {early_ms} ms too early", kind, absence=Absence((lease,), time))
 
 
 def _find_deliveries(recording: Recording, expired: dict[int, int]) -> dict[int, Response]:
@@ -116,7 +117,7 @@ def leases_end(recording: Recording, known: Known) -> Iterator[Broken]:
             for key, lease in attached.items():
                 if missed := find_missed(overdue.get(lease, ()), request):
                     del overdue[lease]
-                    yield Broken(operation, f"{key} still exists with lease {lease}, although {missed.cause}")
+                    yield Broken(operation, f"{key} still exists with lease {lease}, although {missed.cause}", missed.kind)
         for key, pair in changes.items():
             if pair is not None and pair.lease in overdue:
                 attached[key] = pair.lease

@@ -54,6 +54,7 @@ from kubeproof.conformance.systems.etcd.histories.subjects import (
 from kubeproof.conformance.systems.etcd.histories.timeline import build_timeline, collect_watch_evidence
 from kubeproof.conformance.systems.etcd.histories.tombstones import find_tombstones
 from kubeproof.conformance.systems.etcd.histories.watches import Absence, Broken, Known
+from kubeproof.conformance.systems.etcd.histories.wide_keys import reject_wide_keys
 
 MOST_VIOLATIONS = 1_000
 """The maximum number of reported violations of each property."""
@@ -101,6 +102,7 @@ def judge(recording: Recording, limits: Limits) -> CheckedTrace:
         account.findings.sort(key=lambda finding: (finding.property != MEMBERS_RUN, finding.property != LINEARIZABLE))
         conflict_line = conflicts.found[0].operation.end if conflicts.found else None
         account.findings = [*add_circumstances(recorded, cast("list[TraceFinding]", account.findings), conflict_line)]
+    reject_wide_keys(account.findings)
     return checked._replace(events=events)
 
 

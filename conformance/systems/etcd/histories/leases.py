@@ -6,7 +6,7 @@ clients have requested (`lease_terms`).
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.etcd.histories.operations import ALL, DELETE, Delete, Request
@@ -23,12 +23,19 @@ def compute_end_ms(asked_ms: int, ttl_s: int) -> int:
     return asked_ms + int(TTL_FRACTION_MIN * 1000 * ttl_s)
 
 
+def classify_expiry(granted_until_ms: int, expired_ms: int) -> str:
+    """Return the kind of an early expiry. A store that loses a renewal has another mistake than one that shortens a TTL."""
+    return "before its ttl" if expired_ms < granted_until_ms else "despite its renewal"
+
+
 class Leases:
     """Tracks the guaranteed lifetime of each lease. Times are in milliseconds."""
 
     def __init__(self) -> None:
         self.renewals: defaultdict[int, list[tuple[int, int]]] = defaultdict(list)
         """When each lease was granted or renewed, and until when it lives at least."""
+        self.granted_until: dict[int, int] = {}
+        """Until when each lease lives at least by its latest grant alone."""
         self._kept: dict[int, tuple[int, int]] = {}
         """When a client has last learned that a lease was granted or renewed, and until when it lives at least."""
         self._revoked: Counter[int] = Counter()
@@ -46,6 +53,8 @@ class Leases:
             until = compute_end_ms(asked_ms, response.ttl)
             self.renewals[response.id].append((asked_ms, until))
             self._kept[response.id] = now_ms, until
+            if isinstance(exchange, recorded.LeaseGrant):
+                self.granted_until[response.id] = until
             return []
         match exchange:
             case recorded.LeaseGrant(resp=None, err=None) if exchange.req.id:
@@ -92,34 +101,34 @@ class Terms:
             if request.txn is not None:
                 self._keys.update((step.put.lease_id, step.put.key) for step in request.txn.iter_steps() if step.put)
 
-    def find_problem(self, exchange: Exchange) -> str:
-        """Return why a response does not fit the leases of the clients, or an empty string if it does."""
+    def find_problems(self, exchange: Exchange) -> Iterator[tuple[str, str]]:
+        """Yield each way in which a response does not fit the leases of the clients: its kind and its reason."""
         wanted = getattr(exchange.req, "id", None)
         returned = getattr(exchange.resp, "id", None)
         server_chooses_id = not wanted and isinstance(exchange, recorded.LeaseGrant)
         if returned not in (None, wanted) and not server_chooses_id:
-            return f"the response is about lease {returned}, the request about {wanted}"
+            yield "wrong id", f"the response is about lease {returned}, the request about {wanted}"
+            return
         match exchange:
             case recorded.LeaseGrant(resp=recorded.LeaseGrantResponse() as grant) if grant.ttl < max(1, exchange.req.ttl):
-                return f"lease {grant.id} is granted with a TTL of {grant.ttl} s, but {exchange.req.ttl} s were requested"
+                reason = f"lease {grant.id} is granted with a TTL of {grant.ttl} s, but {exchange.req.ttl} s were requested"
+                yield "short grant", reason
             case recorded.LeaseKeepAlive(resp=recorded.LeaseGrantResponse() as renewal) if renewal.ttl:
-                return self._check_ttl(renewal.id, renewal.ttl)
+                yield from self._check_ttl(renewal.id, renewal.ttl, "ttl of a renewal")
             case recorded.LeaseTimeToLive(resp=recorded.LeaseTimeToLiveResponse() as state) if state.ttl > 0 or state.granted_ttl:
                 if _has_duplicate_or_impossible(state.keys, lambda key: (state.id, key) in self._keys):
-                    return (
-                        f"lease {state.id} is returned with other keys than clients have attached to it: {', '.join(state.keys)}"
-                    )
-                return self._check_ttl(state.id, state.granted_ttl)
+                    keys = ", ".join(state.keys)
+                    yield "wrong keys", f"lease {state.id} is returned with other keys than clients have attached to it: {keys}"
+                yield from self._check_ttl(state.id, state.granted_ttl, "ttl of a query")
             case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed):
                 if _has_duplicate_or_impossible(
                     [entry.id for entry in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls
                 ):
-                    return "a lease is listed twice, or although it was never granted"
-        return ""
+                    yield "wrong list", "a lease is listed twice, or although it was never granted"
 
-    def _check_ttl(self, lease: int, ttl: int) -> str:
-        is_granted = not self._ttls.get(lease, self._ttls.get(0, set())).isdisjoint((ttl, None))
-        return "" if is_granted else f"lease {lease} is returned with a TTL of {ttl} s, which it was never granted"
+    def _check_ttl(self, lease: int, ttl: int, kind: str) -> Iterator[tuple[str, str]]:
+        if self._ttls.get(lease, self._ttls.get(0, set())).isdisjoint((ttl, None)):
+            yield kind, f"lease {lease} is returned with a TTL of {ttl} s, which it was never granted"
 
 
 def _has_duplicate_or_impossible(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool:

@@ -5,7 +5,7 @@ about the store, above all its state at every revision (timeline.py), and yields
 all of `GUARANTEES`, which includes those of watches.py, expiry.py and causality.py.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 
@@ -21,9 +21,17 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
     Result,
 )
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.store import Store, WrongResponse, compare_read, describe_difference
+from kubeproof.conformance.systems.etcd.histories.store import (
+    OTHER_STATE,
+    WRONG_COUNT,
+    WRONG_MORE,
+    Store,
+    WrongResponse,
+    compare_pairs,
+    find_read_differences,
+)
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
-from kubeproof.conformance.systems.etcd.histories.watches import WATCH_GUARANTEES, Broken, Known
+from kubeproof.conformance.systems.etcd.histories.watches import WATCH_GUARANTEES, Broken, Known, classify_skipped
 from kubeproof.conformance.systems.etcd.histories.watches import WatchGuarantee as WatchPromise
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent
 
@@ -48,7 +56,7 @@ def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
             try:  # This checks the conditions of the transaction.
                 Store(revision, known.timeline.get_range("", ALL, revision)).compute_changes(operation.request, operation.answer)
             except WrongResponse as wrong:
-                yield Broken(operation, f"at revision {revision}, {wrong}", "other_state")
+                yield Broken(operation, f"at revision {revision}, {wrong}", wrong.kind)
 
 
 def _check_read(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:
@@ -56,25 +64,34 @@ def _check_read(operation: Operation, wanted: Range, result: Result, timeline: T
     if revision > operation.answer.revision:
         yield Broken(operation, f"revision {revision} is read, but the store was at {operation.answer.revision}", "future")
     elif revision <= min(timeline.last, timeline.ordered):
-        try:
-            if timeline.is_certain(revision):
-                compare_read(wanted, timeline.get_range(wanted.start, wanted.end, revision), result)
-            else:
-                _compare_known(wanted, result, timeline, revision)
-        except WrongResponse as wrong:
-            yield Broken(operation, f"at revision {revision}, {wrong}", "other_state")
+        if timeline.is_certain(revision):
+            mistakes = [*find_read_differences(wanted, timeline.get_range(wanted.start, wanted.end, revision), result)]
+        else:
+            mistakes = [*_compare_known(wanted, result, timeline, revision)]
+        for kind, wrong in _select_first_of_kinds(mistakes).items():
+            yield Broken(operation, f"at revision {revision}, {wrong}", kind)
 
 
-def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> None:
-    """Compare only the keys whose state does not depend on revisions that no client has observed. Raises WrongResponse."""
+def _select_first_of_kinds(mistakes: Sequence[WrongResponse]) -> dict[str, WrongResponse]:
+    """Return a mistake of each kind. Another state has another number of keys, so that is then no mistake of its own."""
+    has_other_state = any(wrong.kind == OTHER_STATE for wrong in mistakes)
+    first: dict[str, WrongResponse] = {}
+    for wrong in mistakes:
+        is_consequence = has_other_state and wrong.kind in (WRONG_COUNT, WRONG_MORE)
+        first.setdefault(OTHER_STATE if is_consequence else wrong.kind, wrong)
+    return first
+
+
+def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> Iterator[WrongResponse]:
+    """Compare only the keys whose state does not depend on revisions that no client has observed."""
     returned = {pair.key: Pair(pair.key, pair.value, pair.mod_revision, NO_VERSION) for pair in result.pairs or ()}
     is_whole = len(returned) == result.count
     existing = [pair.key for pair in timeline.get_range(wanted.start, wanted.end, revision)] if is_whole else ()
     for key in sorted({*returned, *existing}):
         if not timeline.is_known(key, revision):
             continue
-        if problem := describe_difference(timeline.get_pair(key, revision), returned.get(key), keys_only=wanted.keys_only):
-            raise WrongResponse(problem)
+        reasons = compare_pairs(timeline.get_pair(key, revision), returned.get(key), keys_only=wanted.keys_only)
+        yield from (WrongResponse(reason, kind=kind) for kind, reason in reasons.items())
 
 
 def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
@@ -102,9 +119,10 @@ def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
             first = first_events.setdefault((event.revision, event.key), event)
             if first is event:
                 continue
-            has_other_fields = isinstance(first, FullEvent) and isinstance(event, FullEvent) and first.pair != event.pair
-            if first.type != event.type or not first.value.is_same(event.value) or has_other_fields:
-                yield Broken(response, f"{event.key} was changed twice at revision {event.revision}")
+            if first.type != event.type or not first.value.is_same(event.value):
+                yield Broken(response, f"{event.key} was changed twice at revision {event.revision}", "other change")
+            elif isinstance(first, FullEvent) and isinstance(event, FullEvent) and first.pair != event.pair:
+                yield Broken(response, f"{event.key} was changed twice at revision {event.revision}", "other fields")
 
 
 def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
@@ -112,13 +130,13 @@ def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
     for watch in recording.awaited:
         # The header of a response with events has the revision of the store, which the watch need not have reached.
         delivered = max(watch.last, watch.first - 1)
+        first_missed: dict[str, str] = {}
         for revision, changes in known.timeline.iter_changes(delivered + 1, recording.settled):
-            if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
-                yield Broken(
-                    watch,
-                    f"the watch has delivered nothing since revision {delivered}: {missed[0]} was changed at revision {revision}",
-                )
-                break
+            for key, pair in changes.items():
+                if watch.request.wants(key, pair):
+                    first_missed.setdefault(classify_skipped(pair), f"{key} was changed at revision {revision}")
+        for kind, missed in first_missed.items():
+            yield Broken(watch, f"the watch has delivered nothing since revision {delivered}: {missed}", kind)
 
 
 def _check_each_watch(guarantee: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:

@@ -45,15 +45,21 @@ def find_unjustified_errors(
         if op.answer.client_error == COMPACTED:
             compacted = find_highest_compaction(compactions, op.end)
             if not any(wanted.revision < compacted for wanted in past):
-                yield Broken(op, "a read is rejected as compacted, but no compaction of a later revision had succeeded")
+                yield Broken(
+                    op, "a read is rejected as compacted, but no compaction of a later revision had succeeded", "compacted"
+                )
         else:
             reached = revisions.find_bounds(op.call, op.end)[0]
             if not any(wanted.serializable or wanted.revision > reached for wanted in past):
-                yield Broken(op, f"a read is rejected as one of the future, but the store had reached revision {reached}")
+                reason = f"a read is rejected as one of the future, but the store had reached revision {reached}"
+                yield Broken(op, reason, "future")
     for response, time, start, revision in canceled:
         requests = [op for op in compactions if op.call <= time and op.request.compact == Compact(revision)]
         if all(op.answer.client_error for op in requests):
             fate = f"the store has rejected on line {requests[-1].end}" if requests else "no client had requested"
-            yield Broken(response, f"a watch is canceled for a compaction at revision {revision}, which {fate}")
+            yield Broken(
+                response, f"a watch is canceled for a compaction at revision {revision}, which {fate}", "invented compaction"
+            )
         elif start >= revision:
-            yield Broken(response, f"a watch from revision {start} on is canceled for a compaction at revision {revision}")
+            reason = f"a watch from revision {start} on is canceled for a compaction at revision {revision}"
+            yield Broken(response, reason, "needless cancellation")

@@ -27,18 +27,19 @@ from kubeproof.conformance.systems.etcd.histories.exchanges import (
     convert_request,
     convert_response,
     forget_versions,
+    has_versions,
     list_inner_revisions,
     mark_omitted_leases,
 )
 from kubeproof.conformance.systems.etcd.histories.faults import Fault, Pauses, convert_fault
-from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms
-from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request
+from kubeproof.conformance.systems.etcd.histories.leases import Leases, Terms, classify_expiry
+from kubeproof.conformance.systems.etcd.histories.operations import COMPACTED, FUTURE, NEVER, Answer, Operation, Request, Result
 from kubeproof.conformance.systems.etcd.histories.order import WRITES, InitialStore, rank
 from kubeproof.conformance.systems.etcd.histories.recording import UNNAMED, Recording, TimedExchange
 from kubeproof.conformance.systems.etcd.histories.refusals import find_highest_compaction, find_unjustified_errors
 from kubeproof.conformance.systems.etcd.histories.run_watches import Watchers, parse_number
 from kubeproof.conformance.systems.etcd.histories.subjects import LEASE_KEPT
-from kubeproof.conformance.systems.etcd.histories.watches import ANY_KIND, Absence, Broken, find_early_progress
+from kubeproof.conformance.systems.etcd.histories.watches import Absence, Broken, find_early_progress
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.conformance.systems.store.recorded_responses.recorded import Exchange
@@ -59,8 +60,11 @@ _ARGUMENTS = {
 }
 
 
-def read_run(path: str, blocks: Iterator[bytes], *, across_restores: bool = False) -> Recording:
-    """Read a Run, by default up to its first restore: the guarantees of a store hold only until then. Raises InvalidInput."""
+def read_run(path: str, blocks: Iterator[bytes], *, across_restores: bool = False, needs_versions: bool = True) -> Recording:
+    """Read a Run, by default up to its first restore: the guarantees of a store hold only until then. Raises InvalidInput.
+
+    A store need not have versions of keys. Unless it `needs_versions`, it may also omit them only from the events of watches.
+    """
     run = RunReader[RunEvent](path, RunEvent, blocks)
     options = run.header.options
     get_unread_keys().note(path, 1, options, _OPTIONS)
@@ -74,9 +78,11 @@ def read_run(path: str, blocks: Iterator[bytes], *, across_restores: bool = Fals
                     continue
                 if event.action == "restore" and not across_restores:
                     reason = f"{path}:{line}: the store is restored from a backup; only --spec backup checks the rest"
-                    return reader.finish()._replace(unread=[Gap(GapKind.UNREAD, reason, place=(path, line))])
+                    return reader.finish(needs_versions=needs_versions)._replace(
+                        unread=[Gap(GapKind.UNREAD, reason, place=(path, line))]
+                    )
                 reader.take_line(line, event)
-    return reader.finish()
+    return reader.finish(needs_versions=needs_versions)
 
 
 class _Reader:
@@ -213,7 +219,8 @@ class _Reader:
         """Check a response which reports that one of some leases is missing."""
         if left_ms := min(self._leases.compute_remaining_ms(lease, sent_ms, self._now) for lease in suspects):
             reason = f"the lease is reported as expired {left_ms} ms too early"
-            self._add_violation(LEASE_KEPT, line, reason, absence=Absence(suspects, self._now))
+            kind = classify_expiry(min(self._leases.granted_until.get(lease, 0) for lease in suspects), self._now)
+            self._add_violation(LEASE_KEPT, line, reason, kind, absence=Absence(suspects, self._now))
 
     def _record_rejection(self, operation: Operation, message: str) -> None:
         for error in (COMPACTED, FUTURE):
@@ -237,8 +244,8 @@ class _Reader:
             self._compared["lease_terms"] = []
         terms = Terms(self._exchanges)
         for (exchange, _), (_, line) in zip(self._exchanges, self._places, strict=True):
-            if problem := terms.find_problem(exchange):
-                self._add_violation("lease_terms", line, problem)
+            for kind, problem in terms.find_problems(exchange):
+                self._add_violation("lease_terms", line, problem, kind)
 
     def _compare_deadlines(self) -> dict[int, list[Deadline]]:
         """Check the responses that are no part of the order. Return the deadlines of the leases that no client has revoked."""
@@ -251,7 +258,7 @@ class _Reader:
             for lease in list_alive(exchange, is_current=self._deadlines.has_one_member):
                 if missed := find_missed(unreported.get(lease, ()), Period(self._times[call], self._times[end])):
                     del unreported[lease]
-                    self._add_violation("leases_end", end, f"lease {lease} still exists, although {missed.cause}")
+                    self._add_violation("leases_end", end, f"lease {lease} still exists, although {missed.cause}", missed.kind)
         last_ms = max(answered, default=0)
         return {
             lease: of_lease
@@ -259,17 +266,16 @@ class _Reader:
             if any(not deadline.is_revoked and deadline.due_ms < last_ms for deadline in of_lease)
         }
 
-    def finish(self) -> Recording:
+    def finish(self, *, needs_versions: bool) -> Recording:
         """Return the whole history. Requests without a return get an unknown outcome."""
         for actor, (call, _) in [*self._calls.items()]:
             self.take_line(call, RunEvent(action="return", actor=actor, args={"unknown": "the recording ended"}))
         self._leases.finish()
         watchers = self._watchers
         is_shared = self._begin.is_shared
-        if watchers.lack_versions:
+        if watchers.lack_versions and not (needs_versions and has_versions(self._iter_results())):
             watchers.forget_versions()
-            for operation in (*self._operations, *self._stale):
-                forget_versions((operation.answer.range, *((operation.answer.txn and operation.answer.txn.results) or ())))
+            forget_versions(self._iter_results())
             self._remarks.add("the store has no versions of keys, so none are checked")
         if self._has_own_streams and (early := [*find_early_progress(watchers.watches)]):
             self._compared["watch_bookmarkable"] = early
@@ -312,6 +318,12 @@ class _Reader:
             has_one_member=self._deadlines.has_one_member,
         )
 
+    def _iter_results(self) -> Iterator[Result | None]:
+        for operation in (*self._operations, *self._stale):
+            yield operation.answer.range
+            if operation.answer.txn:
+                yield from operation.answer.txn.results or ()
+
     def _note(self, item: Operation | Response | Watch, line: int) -> None:
         self._lines[id(item)] = line
 
@@ -320,7 +332,7 @@ class _Reader:
         guarantee: str,
         line: int,
         reason: str,
-        kind: str = ANY_KIND,
+        kind: str,
         operation: Operation | None = None,
         absence: Absence | None = None,
     ) -> None:

@@ -7,7 +7,7 @@ it, one at a time. Instead of producing a response, the store compares the recor
 
 from bisect import bisect_left, insort
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.systems.etcd.histories.operations import (
     ALL,
@@ -34,13 +34,19 @@ from kubeproof.conformance.systems.etcd.histories.operations import (
 Changes = dict[str, Pair | None]
 """What a request changes: the new pair of each key, or None where it is deleted."""
 
+OTHER_STATE = "other_state"
+"""The kind of a response with other keys, or with other changes of them. Any other kind names one wrong field."""
+WRONG_COUNT = "wrong count"
+WRONG_MORE = "wrong more"
+
 
 class WrongResponse(Exception):
     """No correct store gives this response in this state. `revision` is that of the change that excludes it, if one does."""
 
-    def __init__(self, reason: str, revision: int = 0) -> None:
+    def __init__(self, reason: str, revision: int = 0, kind: str = OTHER_STATE) -> None:
         super().__init__(reason)
         self.revision = revision
+        self.kind = kind
 
 
 class Store:
@@ -178,7 +184,7 @@ class Store:
             if (
                 pair is not None
                 and pair.key == returned[0].key
-                and not describe_difference(pair, returned[0], keys_only=wanted.keys_only)
+                and not compare_pairs(pair, returned[0], keys_only=wanted.keys_only)
             ):
                 return
         compare_read(wanted, self._get_range(wanted.start, wanted.end, changes), result)
@@ -195,33 +201,51 @@ def make_next_pair(before: Pair | None, key: str, value: Value | None, revision:
 
 def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
     """Compare the response to a read with the pairs in its range. Raises WrongResponse."""
+    for wrong in find_read_differences(wanted, pairs, result):
+        raise wrong
+
+
+def find_read_differences(wanted: Range, pairs: list[Pair], result: Result) -> Iterator[WrongResponse]:
+    """Yield all that is wrong with the response to a read, given the pairs in its range."""
     if result.count not in (len(pairs), NO_COUNT):
-        raise WrongResponse(f"{result.count} keys are counted, but {_join_keys(pairs) or 'none'} existed")
+        yield WrongResponse(f"{result.count} keys are counted, but {_join_keys(pairs) or 'none'} existed", kind=WRONG_COUNT)
     if wanted.arranged is not None:
         pairs = wanted.arranged(pairs, result.pairs or ())
     if isinstance(result, Page) and result.more != (0 < wanted.limit < len(pairs) and not wanted.count_only):
-        raise WrongResponse(
-            f"`more` is {str(result.more).lower()}, but {len(pairs)} keys matched, and the limit is {wanted.limit}"
-        )
+        reason = f"`more` is {str(result.more).lower()}, but {len(pairs)} keys matched, and the limit is {wanted.limit}"
+        yield WrongResponse(reason, kind=WRONG_MORE)
     if wanted.limit > 0:
         pairs = pairs[: wanted.limit]
-    _compare([] if wanted.count_only else pairs, result.pairs or (), keys_only=wanted.keys_only)
+    yield from _find_differences([] if wanted.count_only else pairs, result.pairs or (), keys_only=wanted.keys_only)
 
 
-def _compare(expected: Sequence[Pair], got: Sequence[Pair], *, keys_only: bool = False) -> None:
+def _compare(expected: Sequence[Pair], got: Sequence[Pair]) -> None:
+    for wrong in _find_differences(expected, got):
+        raise wrong
+
+
+def _find_differences(expected: Sequence[Pair], got: Sequence[Pair], *, keys_only: bool = False) -> Iterator[WrongResponse]:
     if len(expected) != len(got) or any(pair.key != returned.key for pair, returned in zip(expected, got, strict=True)):
-        raise WrongResponse(f"{_join_keys(got) or 'no key'} is returned, but {_join_keys(expected) or 'none'} existed")
+        yield WrongResponse(f"{_join_keys(got) or 'no key'} is returned, but {_join_keys(expected) or 'none'} existed")
+        by_key = {pair.key: pair for pair in got}
+        expected = [pair for pair in expected if pair.key in by_key]
+        got = [by_key[pair.key] for pair in expected]
     for pair, returned in zip(expected, got, strict=True):
-        if problem := describe_difference(pair, returned, keys_only=keys_only):
-            raise WrongResponse(problem, pair.mod_revision)
+        if reasons := compare_pairs(pair, returned, keys_only=keys_only):
+            yield from (WrongResponse(reason, pair.mod_revision, kind) for kind, reason in reasons.items())
 
 
 def describe_difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False) -> str:
     """Return why a response cannot contain `shown` if the store has `pair`, or "" if it can. None is an absent key."""
+    return next(iter(compare_pairs(pair, shown, keys_only=keys_only).values()), "")
+
+
+def compare_pairs(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False) -> dict[str, str]:
+    """Return each reason why a response cannot contain `shown` if the store has `pair`, by its kind."""
     if pair is None:
-        return "" if shown is None else f"{shown.key} is returned, but it does not exist"
+        return {} if shown is None else {OTHER_STATE: f"{shown.key} is returned, but it does not exist"}
     if shown is None:
-        return f"{pair.key} is not returned, but it exists"
+        return {OTHER_STATE: f"{pair.key} is not returned, but it exists"}
     value = NO_VALUE if keys_only else pair.value
     # Some formats record neither the creation revision nor the lease.
     has_origin = shown.created and pair.created
@@ -231,14 +255,25 @@ def describe_difference(pair: Pair | None, shown: Pair | None, *, keys_only: boo
         and (shown.value == value or shown.value.is_same(value))
         and not (has_origin and not shown.has_origin_of(pair))
     ):
-        return ""
+        return {}
     last = f"the last change of {pair.key} was at revision {pair.mod_revision}"
     if shown.mod_revision != pair.mod_revision:
-        return f"{pair.key} is returned as changed at revision {shown.mod_revision}, but {last}"
+        return {OTHER_STATE: f"{pair.key} is returned as changed at revision {shown.mod_revision}, but {last}"}
+    reasons = {}
     if shown.version not in (pair.version, NO_VERSION):
-        return f"{pair.key} is returned in version {shown.version}, but {last}, which made version {pair.version}"
+        reasons["wrong version"] = (
+            f"{pair.key} is returned in version {shown.version}, but {last}, which made version {pair.version}"
+        )
     if not shown.value.is_same(value):
-        return f"{pair.key} is returned with the value {shown.value}, but {last}, which wrote {pair.value}"
+        reasons["wrong value"] = f"{pair.key} is returned with the value {shown.value}, but {last}, which wrote {pair.value}"
+    if has_origin and shown.created != pair.created:
+        reasons["wrong create_revision"] = _describe_origin(pair, shown)
+    if has_origin and shown.lease not in (pair.lease, OMITTED_LEASE):
+        reasons["wrong lease"] = _describe_origin(pair, shown)
+    return reasons
+
+
+def _describe_origin(pair: Pair, shown: Pair) -> str:
     if shown.lease == OMITTED_LEASE:
         return f"{pair.key} has creation revision {shown.created}, not {pair.created}"
     return f"{pair.key} has creation revision {shown.created} and lease {shown.lease}, not {pair.created} and {pair.lease}"

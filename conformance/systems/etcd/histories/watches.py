@@ -12,11 +12,12 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.systems.etcd.histories.operations import NEVER, NO_VALUE, NO_VERSION, PUT, Operation, Pair
 from kubeproof.conformance.systems.etcd.histories.order import OrderedOperation
-from kubeproof.conformance.systems.etcd.histories.store import describe_difference, make_next_pair
+from kubeproof.conformance.systems.etcd.histories.store import OTHER_STATE, compare_pairs, make_next_pair
 from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEvent, Response, Watch
 
 ANY_KIND = "any"
+"""The kind of the violations of a guarantee that can be broken in only one way."""
 
 
 class Absence(NamedTuple):
@@ -70,7 +71,8 @@ def _name_event(event: Event) -> str:
     return f"an event of {event.key} at revision {event.revision}"
 
 
-def _classify_skipped(pair: Pair | None) -> str:
+def classify_skipped(pair: Pair | None) -> str:
+    """Return the kind of a violation in which a watch omits a change."""
     return "skipped deletion" if pair is None else "skipped put"
 
 
@@ -78,9 +80,10 @@ def watch_filter(watch: Watch, _: Known) -> Iterator[Broken]:
     """All events are about keys that the watch has selected, and of types that it has not filtered out."""
     for response, event in iter_events(watch):
         if not watch.request.selects(event.key):
-            yield Broken(response, f"the watch of {watch.request.key} delivers an event of {event.key}, which it does not select")
+            reason = f"the watch of {watch.request.key} delivers an event of {event.key}, which it does not select"
+            yield Broken(response, reason, "other key")
         elif event.type in watch.request.omitted:
-            yield Broken(response, f"the watch delivers {_name_event(event)}, although it filters out that type")
+            yield Broken(response, f"the watch delivers {_name_event(event)}, although it filters out that type", "filtered type")
 
 
 def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
@@ -152,7 +155,7 @@ def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
         for revision, changes in known.timeline.iter_changes(watch.request.revision, event.revision - 1):
             for key, pair in changes.items():
                 if watch.request.wants(key, pair):
-                    first_skipped.setdefault(_classify_skipped(pair), f"the change of {key} at revision {revision}")
+                    first_skipped.setdefault(classify_skipped(pair), f"the change of {key} at revision {revision}")
         for kind, skipped in first_skipped.items():
             yield Broken(response, f"the watch skips {skipped}, and starts with revision {event.revision}", kind)
 
@@ -164,7 +167,8 @@ def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
             existed = known.timeline.get_pair(event.key, event.revision - 1) is not None
             if event.is_create == existed:
                 mistake = "as a creation, but the key existed" if existed else "as a change of a key that did not exist"
-                yield Broken(response, f"the watch delivers {_name_event(event)} {mistake}")
+                kind = "update as creation" if existed else "creation as update"
+                yield Broken(response, f"the watch delivers {_name_event(event)} {mistake}", kind)
 
 
 def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
@@ -180,18 +184,15 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
             if event.key not in changed or is_put != (pair is not None) or not value.is_same(event.value):
                 reason = f"the watch delivers {_name_event(event)}, but the store has made no such change"
                 yield Broken(response, reason, "invented event")
-            elif isinstance(event, FullEvent) and (problem := _check_event_fields(event, pair, known)):
-                yield Broken(
-                    response,
-                    f"in the event at revision {event.revision}, {problem}",
-                    f"fields of a {'put' if is_put else 'deletion'}",
-                )
+            elif isinstance(event, FullEvent):
+                for kind, problem in _check_event_fields(event, pair, known).items():
+                    yield Broken(response, f"in the event at revision {event.revision}, {problem}", kind)
     delivered = {(event.revision, event.key) for _, event in iter_events(watch)}
     for revision, changes in known.timeline.iter_changes(watch.first, watch.last):
         for key, pair in changes.items():
             if (revision, key) not in delivered and watch.request.wants(key, pair):
                 reason = f"the watch skips the change of {key} at revision {revision}"
-                yield Broken(_find_response_after(watch, revision), reason, _classify_skipped(pair))
+                yield Broken(_find_response_after(watch, revision), reason, classify_skipped(pair))
     keys = known.uncertain_keys
     # If the watch selects every key that a guessed revision can have changed, it must deliver something for each.
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
@@ -205,23 +206,22 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
                 )
 
 
-def _check_event_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
-    """Return why the version, the creation revision or the lease in an event is wrong, or "" if they may be right."""
+def _check_event_fields(event: FullEvent, pair: Pair | None, known: Known) -> dict[str, str]:
+    """Return why the version, the creation revision or the lease in an event is wrong, by the kind of each mistake."""
     if pair is None:
-        is_bare = event.pair == Pair(event.key, mod_revision=event.revision)
-        return "" if is_bare else f"{event.key} is deleted, but delivered with a version, a creation or a lease"
+        if event.pair == Pair(event.key, mod_revision=event.revision):
+            return {}
+        return {"fields of a deletion": f"{event.key} is deleted, but delivered with a version, a creation or a lease"}
     if known.timeline.is_certain(event.revision):
-        return _compare_pairs(pair, event.pair, known)
+        return _compare_delivered(pair, event.pair, known)
     if event.previous is None and not event.is_create:
-        return ""
-    return describe_difference(
-        make_next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair
-    )
+        return {}
+    return compare_pairs(make_next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair)
 
 
-def _compare_pairs(pair: Pair, delivered: Pair, known: Known) -> str:
+def _compare_delivered(pair: Pair, delivered: Pair, known: Known) -> dict[str, str]:
     """Compare all fields. Requests without a response may differ only in their lease, so the order may have the wrong one."""
-    return describe_difference(replace(pair, lease=delivered.lease) if pair.mod_revision in known.unanswered else pair, delivered)
+    return compare_pairs(replace(pair, lease=delivered.lease) if pair.mod_revision in known.unanswered else pair, delivered)
 
 
 def _find_response_after(watch: Watch, revision: int) -> Response:
@@ -250,10 +250,10 @@ def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
                 pair = event.previous
             else:
                 pair = Pair(event.key, delivered.value, delivered.mod_revision, delivered.version)
-            if before is None or pair.key != event.key or _compare_pairs(before, pair, known):
-                yield Broken(
-                    response, f"the watch delivers a wrong previous value of {event.key} at revision {event.revision}", "wrong"
-                )
+            kinds = [OTHER_STATE] if before is None or pair.key != event.key else [*_compare_delivered(before, pair, known)]
+            for kind in kinds:
+                reason = f"the watch delivers a wrong previous value of {event.key} at revision {event.revision}"
+                yield Broken(response, reason, "wrong" if kind == OTHER_STATE else kind)
 
 
 WATCH_GUARANTEES: tuple[WatchGuarantee, ...] = (

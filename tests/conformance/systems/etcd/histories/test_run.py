@@ -275,6 +275,7 @@ def test_a_store_without_versions(tmp_path: Path) -> None:
     events = [*START[:5], watched(7, 2, events=[{"kv": kv}]), *call(9, "Range", {"key": "a"}, resp=resp(2, count=1, kvs=[kv]))]
     result = judged(tmp_path / "run.ndjson", events)
     assert (result.verdict, result.message) == ("holds", "the store has no versions of keys, so none are checked")
+    assert judged(tmp_path / "run.ndjson", [*events[:6], *finds(9)]).property == "watch_reliable", "only its events lack them"
     events += call(11, "Range", {"key": "a"}, resp=resp(2, count=1, kvs=[kv | {"value": "2"}]))
     assert judged(tmp_path / "run.ndjson", events).property == "linearizable"
 
