@@ -2,13 +2,13 @@
 
 `kubeproof check` requires that members with the same applied index have the same revision, and that members with the same
 revision and compaction have the same hash. etcdctl queries one member after the other, so only those that were at the same
-point can be compared (etcd#19701). The result names the others.
+point can be compared (etcd#19701). A member that has diverged may never be, so a pass needs a comparison of each.
 """
 
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import msgspec
@@ -20,6 +20,7 @@ from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.reading.ndjson import explain_validation_error
 from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.result import InvalidInput
@@ -33,6 +34,7 @@ LACKING = {
 }
 _VALUE = re.compile(r"(?:^|(?<=[\]}]))[ \t]*(?=[\[{])", re.MULTILINE)
 """Where a JSON value starts. Other lines are etcdctl's complaints about unreachable members."""
+_UNREACHABLE = re.compile(r"^Failed to get the (?:status|hash) of endpoint (\S+)", re.MULTILINE)
 _SIGNATURE = Signature(("Endpoint", "header"), others=("revision", "hash", "compact_revision", "raftAppliedIndex"))
 
 
@@ -68,7 +70,9 @@ class _Observation(NamedTuple):
 
     promise: str
     cluster: int | str
-    member: Hashable
+    endpoint: str
+    member: str
+    """The first endpoint at which it has responded."""
     point: str
     value: str
     evidence: Evidence
@@ -77,23 +81,42 @@ class _Observation(NamedTuple):
 
 def compare_members(path: str, blocks: Iterator[bytes]) -> CheckedTrace:
     """Compare the members of each cluster. Raises InvalidInput."""
-    observations = [*_read_observations(path, b"".join(blocks).decode(errors="replace"))]
+    text = b"".join(blocks).decode(errors="replace")
+    observations = [*_read_observations(path, text)]
+    has_several_clusters = len({observation.cluster for observation in observations}) > 1
+    subjects = {each: _demand_comparison(each, names_cluster=has_several_clusters) for each in observations}
     groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
     for observation in observations:
         groups[observation.promise, observation.cluster, observation.point, observation.sample].append(observation)
-    account = Account()
+    account = Account(demands=[*subjects.values(), *_demand_responses(text, observations)])
     uncompared = dict.fromkeys((observation.promise, observation.member) for observation in observations)
     for first, *others in groups.values():
         if any(observation.member != first.member for observation in others):
             account.checked.append(first.promise)
             for observation in (first, *others):
                 uncompared.pop((observation.promise, observation.member), None)
+                account.used.add(subjects[observation])
         if any(observation.value != first.value for observation in others):
             account.findings.append(_describe_divergence([first, *others]))
-    names = dict.fromkeys(str(member) for guarantee, member in uncompared if guarantee in account.checked)
+    names = dict.fromkeys(member for guarantee, member in uncompared if guarantee in account.checked)
     remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
     account.outside = {name: lacking for name, lacking in LACKING.items() if name not in account.checked}
     return CheckedTrace(len(observations), account, remarks=[remark])
+
+
+def _demand_comparison(observation: _Observation, *, names_cluster: bool) -> Demand:
+    name = shortened(f"{observation.member} of cluster {observation.cluster}" if names_cluster else observation.member)
+    problem = f"{name} was never at the same point as another member"
+    return Demand(DemandKind.PROCESS, name, problem, "append more samples of all members to the file")
+
+
+def _demand_responses(text: str, observations: Sequence[_Observation]) -> Iterator[Demand]:
+    """Yield the members that etcdctl has never reached."""
+    reached = {observation.endpoint for observation in observations}
+    for endpoint in _UNREACHABLE.findall(text):
+        if endpoint not in reached:
+            name = shortened(endpoint)
+            yield Demand(DemandKind.PROCESS, name, f"etcdctl has not reached {name}", "append a sample when it responds again")
 
 
 def _describe_divergence(group: list[_Observation]) -> TraceFinding:
@@ -132,7 +155,7 @@ def _read_observations(path: str, text: str) -> Iterator[_Observation]:
             value = f"hash {response.hash}"
             sample = 0 if response.hash_revision else hashed[member]
         evidence = Evidence(path, line, shortened(f"{member} has {value} at {point}"))
-        yield _Observation(guarantee, header.cluster_id, member, point, value, evidence, sample)
+        yield _Observation(guarantee, header.cluster_id, item.endpoint, member, point, value, evidence, sample)
 
 
 def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:

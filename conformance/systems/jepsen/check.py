@@ -18,8 +18,11 @@ from kubeproof.conformance.run.reading.format import CheckedTrace, HistoryOption
 from kubeproof.conformance.run.reading.ndjson import read_blocks
 from kubeproof.conformance.run.reading.skipped_lines import get_skipped_lines
 from kubeproof.conformance.run.reading.unread import get_unread_keys
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.jepsen.entries import (
     Entry,
     choose_model,
@@ -31,7 +34,7 @@ from kubeproof.conformance.systems.jepsen.entries import (
     read_edn_entries,
 )
 from kubeproof.conformance.systems.jepsen.json_entries import read_json_entries
-from kubeproof.conformance.systems.jepsen.store import find_histories
+from kubeproof.conformance.systems.jepsen.store import find_histories, find_unfinished_tests
 from kubeproof.conformance.systems.jepsen.values import parse_initial_value
 from kubeproof.conformance.systems.jepsen.versions import extract_versions, is_versioned
 
@@ -76,18 +79,31 @@ def check_entries(path: str, entries: Iterable[Entry], options: HistoryOptions, 
 
 def check_store_folder(folder: Path, options: HistoryOptions, limits: Limits) -> CheckedTrace:
     """Check each history of a folder. The result is that of the first violated one, or else of the first undecided one."""
+    histories = find_histories(folder)
+    subjects = {path: _demand_test(folder, path.parent) for path in histories}
+    unfinished = [_demand_test(folder, test) for test in find_unfinished_tests(folder)]
     results: dict[Path, CheckedTrace] = {}
-    for path in (histories := find_histories(folder)):
+    for path in histories:
         read = read_json_entries if ".json" in path.suffixes else read_edn_entries
         entries = read(str(path), decode_text(str(path), read_blocks(str(path), limits)))
         results[path] = check_entries(str(path), entries, options, limits)
         if results[path].violations:
             break
-    path, worst = min(results.items(), key=lambda item: (not item[1].violations, bool(item[1].account.checked)))
-    if worst.account.checked:
+    passed = {path for path, result in results.items() if decide(result.account).verdict is Verdict.HOLDS}
+    path, worst = min(results.items(), key=lambda item: (not item[1].violations, item[0] in passed))
+    if path in passed:
         checked = str(path.relative_to(folder)) if len(results) == 1 else f"{len(results)} histories"
         remarks = [f"checked {checked}", *(remark for result in results.values() for remark in result.remarks)]
+        if len(histories) + len(unfinished) > 1:
+            worst.account.demands += [*subjects.values(), *unfinished]
+            worst.account.used |= {subjects[each] for each in passed}
     else:
         remarks = [f"in {path.relative_to(folder)}", *worst.remarks]
     events = sum(result.events for result in results.values())
     return worst._replace(events=events, remarks=remarks, files=[*map(str, histories)])
+
+
+def _demand_test(folder: Path, test: Path) -> Demand:
+    name = str(test.relative_to(folder))
+    fix = "delete its folder, or name the folders of the other tests"
+    return Demand(DemandKind.PART, name, f"the test {name} has left no history", fix)

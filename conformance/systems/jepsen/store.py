@@ -3,33 +3,45 @@
 `kubeproof check` can therefore be given one test, all runs of a test, or the whole store.
 """
 
+import os
 from pathlib import Path
 
 from kubeproof.conformance.run.reading.folders import find_paths
 from kubeproof.conformance.run.reading.ndjson import is_regular_file
 
 NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
+LOG = "jepsen.log"
+"""Jepsen writes it from the start of a test on, and the history only at the end."""
 
 
 def find_histories(folder: Path) -> list[Path]:
-    """Return the history of a test, or those of all tests in a store. Links such as `latest` add no duplicates.
+    """Return the history of a test, or those of all tests in a store."""
+    found: dict[Path, Path] = {}
+    for history in filter(None, map(_find_history, _list_tests(folder))):
+        found.setdefault(history.resolve(), history)
+    return [*found.values()]
+
+
+def find_unfinished_tests(folder: Path) -> list[Path]:
+    """Return the folders of the tests that have started, but have left no history."""
+    return [test for test in _list_tests(folder) if not _find_history(test) and any(find_paths(test, LOG))]
+
+
+def _list_tests(folder: Path) -> list[Path]:
+    """Return the folders that may be those of tests. Links such as `latest` add no duplicates.
 
     A test's own subfolders, such as `independent`, only repeat parts of its history, and are skipped.
     """
-    if own := _find_history(folder):
-        return [own]
-    if any(
-        is_regular_file(path) for path in find_paths(folder, "[!.]*")
-    ):  # a store has only folders, so these are other recordings
+    if _find_history(folder):
+        return [folder]
+    children = sorted(find_paths(folder, "[!.]*"), key=_rank_links_last)
+    if any(map(is_regular_file, children)):  # A store has only folders, so these are other recordings.
         return []
-    found: dict[Path, Path] = {}
-    for child in sorted(find_paths(folder, "[!.]*"), key=_rank_links_last):
-        tests = [child]
-        if not _find_history(child):
-            tests = sorted(find_paths(child, "[!.]*"), key=_rank_links_last)
-        for test in tests:
-            if history := _find_history(test):
-                found.setdefault(history.resolve(), history)
+    found: dict[str, Path] = {}
+    for child in children:
+        inner = [] if _find_history(child) else sorted(find_paths(child, "[!.]*"), key=_rank_links_last)
+        for test in (child, *inner):
+            found.setdefault(os.path.realpath(test), test)
     return [*found.values()]
 
 

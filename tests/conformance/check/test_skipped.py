@@ -43,7 +43,7 @@ def checked(folder: Path, files: Mapping[str, str]) -> Result:
         ({"cp-1/pods.json": WATCH, "cp-1/db": "\0\1", "jepsen/a/b/history.edn": HISTORY}, ["cp-1/db", "jepsen/"]),
         ({"pods.json": WATCH, ".old/pods.json": WATCH}, [".old/"]),
         ({"history.edn": HISTORY, "pods.json": WATCH}, None),
-        ({"lock/1/history.edn": HISTORY, "lock/2/jepsen.log": "crashed\n"}, ["lock/2/"]),
+        ({"lock/1/history.edn": HISTORY, "lock/2/notes.txt": "nothing\n"}, ["lock/2/"]),
     ],
 )
 def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], skipped: list[str] | None) -> None:

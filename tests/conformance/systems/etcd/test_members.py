@@ -34,7 +34,7 @@ SHAPES: dict[str, Callable[[list[Item]], str]] = {
     "indented": lambda items: json.dumps(items, indent=2),
     "lines": lambda items: "\n".join(map(json.dumps, items)),
     "a call for each": lambda items: "".join(json.dumps([each]) for each in items),
-    "with errors": lambda items: f'{{"level":"warn"}}\nFailed to get the status of endpoint m9 (timeout)\n{json.dumps(items)}\n',
+    "with errors": lambda items: f'{{"level":"warn"}}\nFailed to get the status of endpoint m1 (timeout)\n{json.dumps(items)}\n',
 }
 
 
@@ -65,6 +65,25 @@ def test_members(tmp_path: Path, shape: str, items: list[Item], properties: dict
     result = checked(tmp_path / "output", SHAPES[shape](items))
     verdict = "violated" if "violated" in properties.values() else "holds" if properties else "unknown"
     assert (result.verdict, result.details["properties"]) == (verdict, properties), result.message
+
+
+AGREEING = [status(1, 9, 5), status(2, 9, 5)]
+UNREACHED = "Failed to get the status of endpoint m3 (context deadline exceeded)\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        pytest.param(json.dumps([hashed(1, 5, 7), hashed(2, 5, 7), hashed(3, 4, 8)]), "unknown", id="another revision"),
+        pytest.param(json.dumps([*AGREEING, status(3, 8, 5)]), "unknown", id="another index"),
+        pytest.param(json.dumps([*AGREEING, status(1, 9, 4, cluster=3)]), "unknown", id="another cluster"),
+        pytest.param(UNREACHED + json.dumps(AGREEING), "unknown", id="unreached"),
+        pytest.param(UNREACHED + json.dumps([*AGREEING, status(3, 8, 5), status(3, 9, 5)]), "holds", id="a further sample"),
+    ],
+)
+def test_members_that_agree_do_not_vouch_for_another(tmp_path: Path, text: str, verdict: str) -> None:
+    result = checked(tmp_path / "output", text)
+    assert result.verdict == verdict, result.message
 
 
 def test_the_members_that_stand_out_are_named(tmp_path: Path) -> None:

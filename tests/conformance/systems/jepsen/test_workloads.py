@@ -79,6 +79,23 @@ def test_json_and_indented_edn(tmp_path: Path) -> None:
     assert checked(tmp_path, entries(ACQUIRE, ACQUIRE).replace(" :type", "\n :type")).verdict == "violated"
 
 
+@pytest.mark.parametrize(
+    ("name", "text", "verdict"),
+    [
+        pytest.param("history.edn", entries(ACQUIRE, RELEASE), "holds", id="another pass"),
+        pytest.param("history.edn", entries(ACQUIRE, RELEASE).replace(":value", ":result"), "unknown", id="an unread key"),
+        pytest.param("jepsen.log", "crashed\n", "unknown", id="no history"),
+    ],
+)
+def test_a_test_that_passes_does_not_vouch_for_another(tmp_path: Path, name: str, text: str, verdict: str) -> None:
+    for path, content in (("lock/1/history.edn", entries(ACQUIRE, RELEASE)), (f"lock/2/{name}", text)):
+        (tmp_path / path).parent.mkdir(parents=True)
+        (tmp_path / path).write_text(content)
+    (tmp_path / "latest").symlink_to("lock/2")
+    result = check_file(str(tmp_path), None, Limits())
+    assert result.verdict == verdict, result.message
+
+
 def test_a_store_is_as_bad_as_its_worst_test(tmp_path: Path) -> None:
     def stored(name: str, *operations: tuple[str, str, str, str]) -> None:
         (tmp_path / "lock" / name).mkdir(parents=True)
