@@ -16,6 +16,7 @@ from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse, Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, reject_wide_key
 from kubeproof.conformance.systems.election.trace import causes, hazards
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
 from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace
@@ -72,8 +73,22 @@ def check_run(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrac
             timeline = [item for item in cast(TraceFinding, finding).evidence if item.line != finding.step]
             evidence = [Evidence(path, finding.step, finding.message), *timeline]
             account.findings[index] = account.findings[index]._replace(evidence=evidence)
+    if is_accepting():
+        _narrow_acceptance(trace, account)
     details = CheckDetails(contents=f"{len(trace.events):,} events of an elector in the test {trace.options.test}")
     return CheckedTrace(len(trace.events), account, remarks=remarks, details=details)
+
+
+def _narrow_acceptance(trace: Trace, account: Account) -> None:
+    """Give the findings the keys that `conform elector` has for them, and let none of these excuse the rest of the test."""
+    for index, finding in enumerate(account.findings):
+        if finding.excuse is None:
+            account.findings[index] = finding._replace(variant=f"in the test {trace.options.test}")
+            reject_wide_key(make_key(finding), make_key(account.findings[index]))
+    last = trace.events[-1]
+    # Nothing can follow if the driver never becomes leader.
+    if last.action == "end" and last.args.text and all(finding.property != LEADS for finding in account.findings):
+        account.gaps = [*dict.fromkeys([*account.gaps, _report_unfinished(trace)])]
 
 
 def check_against_specification(_format: str, inputs: Sequence[Recording], limits: Limits, _check_log: CheckLog) -> CheckedTrace:
@@ -107,8 +122,12 @@ def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Acc
     if last.action != "end":
         account.gaps.append(Gap(GapKind.UNREAD, "the Run ends before its test does"))
     elif last.args.text and not any(finding.excuse is None for finding in account.findings):
-        account.gaps.append(Gap(GapKind.FAILED_WORK, f"the test {trace.options.test} did not finish: {last.args.text}"))
+        account.gaps.append(_report_unfinished(trace))
     return account
+
+
+def _report_unfinished(trace: Trace) -> Gap:
+    return Gap(GapKind.FAILED_WORK, f"the test {trace.options.test} did not finish: {trace.events[-1].args.text}")
 
 
 def list_hazardous(account: Account) -> dict[str, str]:

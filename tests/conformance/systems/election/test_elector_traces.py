@@ -11,6 +11,7 @@ from kubeproof.conformance.check.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.election.trace.checking import check_trace
 from kubeproof.conformance.systems.election.trace.events import Arguments, Event, Options, Record, Timers, Trace, write_trace
 from kubeproof.conformance.systems.election.trace.steps import find_rejections
@@ -148,6 +149,32 @@ def check_lines(folder, edit):
     edit(lines)
     (folder / "run").write_text("".join(json.dumps(line) + "\n" for line in lines))
     return check_file(str(folder / "run"), None, Limits())
+
+
+LATE = *LEADS, make_event(20, A, "stopped"), make_write(30, B, B), make_event(30, B, "leading")
+
+
+@pytest.mark.parametrize(
+    ("test", "later", "obstacle", "verdict"),
+    [
+        pytest.param("test", [], "", Verdict.HOLDS, id="the same"),
+        pytest.param("test", [make_write(32, A, A)], "", Verdict.VIOLATED, id="a later mistake"),
+        pytest.param("other", [], "", Verdict.VIOLATED, id="another test"),
+        pytest.param("test", [], "the rival does not become leader", Verdict.UNKNOWN, id="an early end"),
+    ],
+)
+def test_an_accepted_mistake_hides_nothing_else(tmp_path, test, later, obstacle, verdict):
+    def check(trace):
+        with (tmp_path / "run").open("wb") as file:
+            write_trace(file, trace)
+        return check_file(str(tmp_path / "run"), None, Limits()).verdict
+
+    with accept_keys(()) as first:
+        assert check(make_trace(*LATE, end_s=33)) is Verdict.VIOLATED
+    events = [*LATE, *later, make_event(33, "kubeproof", "end", text=obstacle)]
+    with accept_keys(first.found) as second:
+        assert check(Trace(Options(test, OPTIONS.timers, "Lease"), events)) is verdict
+    assert not second.tested
 
 
 def test_a_whole_run_holds_and_a_cut_one_is_unknown(tmp_path):
