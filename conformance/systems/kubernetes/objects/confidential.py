@@ -26,6 +26,8 @@ COPY = re.compile(r"last-applied|last-handled|/original$|/applied$|/change-cause
 OpenShift a token."""
 KNOWN_ANNOTATION = re.compile(r"(?:^|\.)(?:(?:kubernetes|k8s|kubeproof|argoproj|fluxcd)\.io|helm\.sh)/")
 """These have a documented meaning. Any other annotation may have a copy of a confidential value."""
+DIGEST = re.compile(r"(?:sha\d+[:-])?[0-9a-f]{32,}")
+"""Charts annotate pods with the checksum of a Secret, from which a short password can be guessed."""
 PROSE = frozenset({"message", "note", "warnings"})
 """The fields with free text."""
 BODIES = frozenset({"requestObject", "responseObject", "object", "oldObject", "items"})
@@ -90,7 +92,7 @@ class Concealer:
     """Gives equal values equal placeholders. It also finds the `known` values of `collect_values` in free text.
 
     The fields for which `is_needed` returns true are kept. ConfigMaps and annotations are hidden, since they may have a copy of
-    any value. A caller that has whole objects may show them: then only credentials and copies in their text are hidden.
+    any value. A caller that has whole objects may show them: then only credentials, copies and checksums are hidden.
     """
 
     def __init__(
@@ -153,6 +155,8 @@ class Concealer:
         if len(text) < COPY_MIN:
             return text
         if is_custom_annotation and not self._shows_annotations:
+            return self.hide(text)
+        if is_custom_annotation and DIGEST.fullmatch(text) and not self._is_needed(keys[-2:]):
             return self.hide(text)
         is_message = not keys or last in PROSE
         concealed = conceal_rejection(text) if is_message else text
