@@ -33,8 +33,8 @@ def load_cases(folder: Path) -> Checks:
     from kubeproof.impl.release import Release
 
     def replay(recording: Recording, release: Release) -> str:
-        difference = compare_with_reference(recording, release)
-        return difference.place if difference else ""
+        differences = compare_with_reference(recording, release)
+        return differences[0].place if differences else ""
 
     checks = {}
     for path in sorted(folder.glob("*.jsonl.gz")):

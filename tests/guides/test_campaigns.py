@@ -79,6 +79,8 @@ def test_a_component(terminal, command, selection):
 def test_the_corpus(terminal):
     link(terminal, "my-fork", "kube-controller-manager")
     assert PASSED.search(terminal.run(read_block("docs/conform-components.md", "corpus --family")))
+    for command in read_block("docs/conform-components.md", "--accepted corpus.toml").splitlines():
+        assert PASSED.search(terminal.run(add_options(command, "--family roles")))
 
 
 def test_the_scripts_are_listed(terminal):

@@ -122,7 +122,7 @@ def test_generated_cases_reveal_a_planted_mistake(generated, plant, is_missed):
     right = [[*play(case, RELEASE)] for case in generated]
 
     def count_differences():
-        return sum(bool(compare(case, seen, play(case, RELEASE))) for case, seen in zip(generated, right, strict=True))
+        return sum(any(compare(case, seen, play(case, RELEASE))) for case, seen in zip(generated, right, strict=True))
 
     assert count_differences() == 0
     plant(watches=miss_changes(is_missed))

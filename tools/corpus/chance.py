@@ -84,7 +84,7 @@ def find_changed_step(case: Case, expected: Sequence[Observation], circumstances
 
     try:
         with catch_crashes():
-            difference = compare(case, expected, observe())
+            difference = next(compare(case, expected, observe()), None)
     except Crash:
         return len(seen)
     return difference.step if difference else None

@@ -163,6 +163,6 @@ def _locate(difference: Difference) -> str:
 def _compare(recording: Recording, release: Release) -> Difference | None:
     try:
         with catch_crashes():
-            return compare_with_reference(recording, release)
+            return next(iter(compare_with_reference(recording, release)), None)
     except Crash as crash:
         return Difference(len(recording.steps) - 1, "the work of the components", "", str(crash), "no crash")

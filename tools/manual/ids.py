@@ -10,7 +10,6 @@ from kubeproof.conformance.commands.verify.components import DESIGNS
 from kubeproof.conformance.commands.verify.designs import load_design
 from kubeproof.conformance.conform.apiserver.hazards import OF_ETCD
 from kubeproof.conformance.conform.components import COMPONENTS, PLANS
-from kubeproof.conformance.conform.corpus.result import SOME_CASES_AGREE
 from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS as OF_COMPONENTS
 from kubeproof.conformance.conform.known_flaws.hazards.scripts import HAZARDS_BY_SCRIPT
@@ -131,7 +130,6 @@ def tabulate_engines() -> str:
     rows.append((code(NO_NEW_DIFFERENCE), is_known, "`check`, `conform`"))
     rows += [(code(same.id), same.sentence, code("check")) for same in (SAME_ANSWERS, SAME_AT_REST, SAME_DECISIONS)]
     rows.append((code(SAME_OUTCOMES.id), SAME_OUTCOMES.sentence, "`check`, `conform`"))
-    rows.append((code(SOME_CASES_AGREE.id), SOME_CASES_AGREE.sentence, code("conform")))
     return table(("property", "what it says", "checked by"), rows)
 
 

@@ -5,5 +5,6 @@ The API server of that is the real one (real_server.py) or the reference's (refe
 component passes traffic.py, which refuses writes on behalf of a case. stage.py takes a batch through its steps, and measures
 whether the machine has kept up. programs.py starts the components.
 
-tools/corpus records the real answers in this way. `kubeproof conform` tests a user's program with them (result.py).
+tools/corpus records the real answers in this way. `kubeproof conform` tests a user's program with them (result.py):
+trial.py repeats the cases, excuses.py says which differences count, and failures.py reports those.
 """

@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.corpus.normal_form import OWN
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.lines import Header, LineReader
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL
-from kubeproof.impl.control_plane.names import SCHEDULER, find_flag_names
+from kubeproof.impl.control_plane.names import FURTHER_ACCOUNTS, SCHEDULER, find_flag_names
 
 CORPUS = "corpus"
 """The name of all cases that ship, in place of a plan."""
@@ -39,6 +39,7 @@ def list_missing_families(component: Component) -> list[str]:
 def is_custom(family: str, custom: Collection[str]) -> bool:
     """Whether a family has a component that `--custom-controller` names."""
     names = {*custom, *(flag_name for name in custom for flag_name in find_flag_names(name))}
+    names.update(flag_name for flag_name, account in FURTHER_ACCOUNTS.items() if account in custom)
     return ALL in names or not names.isdisjoint(FAMILIES[family].components)
 
 

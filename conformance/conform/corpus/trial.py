@@ -1,21 +1,20 @@
 """Runs cases on the component under test, and repeats those that differ from the reference.
 
-A real program has races, so a single run that differs proves nothing. A case that has not agreed runs twice more, each time on
-another control plane. It agrees if any run does, and fails if none does and two differ in the same place.
+A real program has races, so a single run that differs proves nothing. A case that has not passed runs twice more, each time on
+another control plane. It passes if any run does, and fails if none does and two differ in the same place (excuses.py).
 
 A case that crashes the program takes its whole batch with it. Those cases are repeated apart from each other, so that only the
 culprit stays without a verdict.
 """
 
-from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, Protocol
+from typing import Protocol
 
 from kubeproof.conformance.conform.corpus.recorder import Loss, Throttled, Unrecorded
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
-from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import WORK, Difference, compare, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.reference import WRITES_MAX, ReferenceRun, play
 from kubeproof.impl.client.process import Unrest
@@ -33,11 +32,14 @@ class Record(Protocol):
         """Run cases. One that is given twice runs twice."""
 
 
-class Deviation(NamedTuple):
-    """A run with its first difference from the reference."""
+class Deviation:
+    """A run with all its differences from the reference. Unless it `is_complete`, it may have others."""
 
-    recording: Recording
-    difference: Difference
+    def __init__(self, recording: Recording, differences: list[Difference], *, is_complete: bool) -> None:
+        self.recording = recording
+        self.differences = differences
+        self.is_complete = is_complete
+        self.fingerprints = {(difference.step, difference.target): difference.fingerprint for difference in differences}
 
 
 @dataclass
@@ -65,27 +67,19 @@ class Runs:
         return any(problem.loss is Loss.BATCH for problem in self.problems)
 
     @property
-    def failure(self) -> Deviation | None:
-        """The difference that has recurred, if no run agrees."""
-        places = Counter(deviation.difference.place for deviation in self.deviations)
-        recurring = (deviation for deviation in self.deviations if places[deviation.difference.place] > 1)
-        return None if self.agrees else next(recurring, None)
+    def is_complete(self) -> bool:
+        """Whether some run was compared to its end."""
+        return self.agrees or any(run.is_complete for run in self.deviations)
 
-    def list_variants(self, difference: Difference) -> list[str]:
-        """Return how the runs have differed in the place of a difference, in its step or before."""
-        own = (deviation.difference for deviation in self.deviations)
-        return sorted({first.variant for first in own if first.place == difference.place and first.step <= difference.step})
+    def list_fingerprints(self, difference: Difference) -> list[str]:
+        """Return how the runs have differed in the step, the object and the field of a difference."""
+        where = difference.step, difference.target
+        return [run.fingerprints[where] for run in self.deviations if where in run.fingerprints]
 
-    def explains(self, difference: Difference, variants: Sequence[str]) -> bool:
-        """Whether a run has one of these variants of a difference, or all have left the reference before it.
-
-        If both programs have other values in each run, such as random ones, the place is enough.
-        """
-        shared = self.list_variants(difference)
-        if not {*shared}.isdisjoint(variants) or (len(shared) > 1 and len(variants) > 1):
-            return True
-        own = [deviation.difference for deviation in self.deviations]
-        return bool(own) and not self.agrees and all(first.step < difference.step for first in own)
+    def varies(self, difference: Difference) -> bool:
+        """Whether each of several runs has had another value there, such as a random one."""
+        values = {*self.list_fingerprints(difference)}
+        return difference.has_value and len(values) == self.agreements + len(self.deviations) > 1
 
 
 class Trial:
@@ -123,26 +117,38 @@ class Trial:
 
     def _compare(self, recording: Recording, runs: Runs) -> None:
         try:
-            difference = compare_with_reference(recording, self._release)
+            differences = compare_with_reference(recording, self._release)
         except LimitReached as reached:  # It concerns only this case.
             runs.problems.append(Unrecorded(runs.case, str(reached), Loss.TOO_MANY_WRITES))
             return
+        problem = ""
+        if differences and differences[-1].subject == WORK:
+            problem = f"the reference does not come to rest in step {differences[-1].step}"
+            differences = differences[:-1]
         # The refusals may have stopped a program that spins at the right state, or kept a correct one from its work.
-        if isinstance(recording, Throttled) and not (difference and _has_few_writes(runs.case, self._release)):
-            reason = f"its objects were written more than {WRITES_MAX} times in one step"
-            runs.problems.append(Unrecorded(runs.case, reason, Loss.TOO_MANY_WRITES))
-        elif difference:
-            runs.deviations.append(Deviation(recording, difference))
-        else:
+        if isinstance(recording, Throttled):
+            problem = f"its objects were written more than {WRITES_MAX} times in one step"
+            if differences and not _has_few_writes(runs.case, self._release):
+                differences = []
+        if problem:
+            runs.problems.append(Unrecorded(runs.case, problem, Loss.TOO_MANY_WRITES))
+        if differences:
+            runs.deviations.append(Deviation(recording, differences, is_complete=not problem))
+        elif not problem:
             runs.agreements += 1
 
 
-def needs_program(case: Case, release: Release) -> bool:
-    """Whether a program that does nothing would differ from the reference in a case."""
+def has_acted(runs: Runs, release: Release) -> bool:
+    """Whether a program has done anything in a case: a run differs from that of a cluster without it."""
+    case = runs.case
     family = FAMILIES[case.family]
-    idle = ReferenceRun(family._replace(components=family.controllers if family.has_scheduler else ()), release)
+    without = family._replace(components=family.controllers if family.has_scheduler else ())
     try:
-        return compare(case, play(case, release), idle.play(case)) is not None
+        if runs.agrees:
+            return any(compare(case, ReferenceRun(without, release).play(case), play(case, release)))
+        recording = runs.deviations[0].recording
+        idle = ReferenceRun(without, release, clock=recording.clock, namespace=recording.namespace)
+        return any(compare(case, idle.play(case), recording.observations))
     except Unrest:  # A run may have agreed with another order of ties than this one.
         return True
 

@@ -86,7 +86,7 @@ def make_jobs(options: ComponentOptions, execution: Execution, name: str) -> lis
         prepare_campaign(campaign, KIND)
         from kubeproof.conformance.conform.corpus.result import Selection, check_cases
 
-        return check_cases(Selection(name, (*options.families,), baseline), subject, chosen, limits)
+        return check_cases(Selection(name, (*options.families,), baseline, options.accepted), subject, chosen, limits)
 
     jobs = [*(Job(KIND, plan, check_plan) for plan in plans), *(Job(KIND, name, check_corpus, is_local=True) for name in cases)]
     jobs = add_acceptance(jobs, options.accepted, updates=options.update_accepted)

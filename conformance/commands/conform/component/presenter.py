@@ -12,6 +12,7 @@ from kubeproof.conformance.report.diagnosis import Fix, Note, Problem, Table, ma
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
 from kubeproof.conformance.run.results.details.campaign import ComponentDetails, FailureGroup
+from kubeproof.conformance.run.results.gaps import GapKind
 
 
 class ComponentPresenter(OperatorPresenter):
@@ -30,10 +31,12 @@ class ComponentPresenter(OperatorPresenter):
         correct = group.advice or "correct the component, and run the replay"
         if choose_heading(group) is Heading.FAILING_HAZARD:
             return make_fixes(correct, f"omit --forbid, since {group.id} is a known hazard")
-        return make_fixes(correct, f"report {group.id} to its maintainers")
+        return make_fixes(correct)
 
     def describe_doubts(self) -> list[Problem]:
-        """The gaps say what to do, since `conform` has no `--accept`."""
+        """Only the differences of the corpus have their own fixes. Other gaps say what to do, without `--accept`."""
+        if any(gap.kind is GapKind.UNREAD and gap.doubts for gap in self.result.gaps):
+            return super().describe_doubts()
         return []
 
     def state_faults(self) -> Iterator[str]:

@@ -17,7 +17,7 @@ SAME_OUTCOMES = Agreement("same_outcomes", "After each step of a case, the objec
 
 
 class CaseMismatch(Mismatch):
-    """The first difference of a case, with the steps that lead to it."""
+    """A difference of a case, with the steps that lead to it."""
 
     def __init__(self, line: int, case: Case, difference: Difference) -> None:
         step, subject, field, *values = difference
@@ -28,15 +28,13 @@ class CaseMismatch(Mismatch):
             concealed = conceal_both(difference.expected, difference.seen, split_path(field), kind) if name else values
             expected, seen = (MISSING if value is None else value for value in concealed)
         place = CheckDetails(case=case.name, step=step, field=difference.place)
-        super().__init__(
-            SAME_OUTCOMES, line, (f"case {case.name}", f"step {step}", f"{subject} {field}".strip()), place, expected, seen
-        )
-        self._steps = [*describe_case(Case(case.name, case.family, case.steps[: step + 1]))]
+        super().__init__(SAME_OUTCOMES, line, (f"case {case.name}", f"step {step}", difference.target), place, expected, seen)
+        self._case = Case(case.name, case.family, case.steps[: step + 1])
 
     def details(self, path: str) -> CheckDetails:
         """Return the details for the result."""
         details = super().details(path)
-        details.evidence = [*(details.evidence or ()), *(Evidence(None, None, line) for line in self._steps)]
+        details.evidence = [*(details.evidence or ()), *(Evidence(None, None, line) for line in describe_case(self._case))]
         return details
 
 
@@ -53,12 +51,12 @@ class CorpusChecker(ComparingChecker):
         """Check one case. Raises Mismatch and LimitReached."""
         self._limits.check()  # A case takes as long as thousands of lines of other traces.
         try:
-            difference = compare_with_reference(recording, self.release)
+            differences = compare_with_reference(recording, self.release)
         except LimitReached as reached:  # It concerns only this case, and a later one may still differ.
             self._gaps.append(Gap(GapKind.LIMIT, f"line {line}: case {recording.name}: {reached}", limit=reached.limit))
             return
-        if difference:
-            raise CaseMismatch(line, recording, difference)
+        if differences:
+            raise CaseMismatch(line, recording, differences[0])
         self.has_compared |= any(observation.changes for observation in recording.observations)
         self.events += 1
 

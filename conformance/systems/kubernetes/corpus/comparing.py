@@ -1,6 +1,7 @@
-"""Finds the first difference between two runs of a case, and between a recording and the reference."""
+"""Finds the differences between two runs of a case, and between a recording and the reference."""
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from hashlib import sha256
 from typing import Any, NamedTuple
@@ -21,7 +22,10 @@ machine delays a program, but never hurries it."""
 NEAR_END_S = 2.5
 """A timer that is due so shortly before the end of a step may fire after it."""
 LAST_WRITE = "(second of the last write)"
+WORK = "the work of the components"
+"""The subject of the last difference of a run that the reference cannot follow to its end."""
 _NAME = re.compile(r"/.*")
+_POSITION = re.compile(r" ?\b\d+\]")
 
 
 class Difference(NamedTuple):
@@ -34,9 +38,14 @@ class Difference(NamedTuple):
     seen: Any
 
     @property
+    def target(self) -> str:
+        """The subject and the field, such as `Job/a status.ready`."""
+        return f"{self.subject} {self.field}".strip()
+
+    @property
     def place(self) -> str:
         """The kind and the field, which are the same for differences with one cause, such as `Job status.ready`."""
-        return f"{_NAME.sub('', self.subject)} {self.field}".strip()
+        return f"{_NAME.sub('', self.subject)} {_POSITION.sub(']', self.field)}".strip()
 
     @property
     def variant(self) -> str:
@@ -49,6 +58,18 @@ class Difference(NamedTuple):
             return "surplus"
         return f"{_abbreviate(self.seen)} for {_abbreviate(self.expected)}"
 
+    @property
+    def fingerprint(self) -> str:
+        """The variant, and for a surplus object a digest of its content, which is compared with nothing else."""
+        if self.expected is None and not self.field:
+            return f"{self.variant} {_abbreviate(self.seen)}"
+        return self.variant
+
+    @property
+    def has_value(self) -> bool:
+        """Whether it is a value in a field of an object, and not an object, an Event, a count or a time."""
+        return "/" in self.subject and bool(self.field) and self.seen is not None
+
 
 def _abbreviate(value: Any) -> str:
     """Return a description, a number or a Boolean as it is. Other values may be long or confidential, and get a digest."""
@@ -60,20 +81,22 @@ def _abbreviate(value: Any) -> str:
     return text if isinstance(value, int | float) else sha256(text.encode()).hexdigest()[:8]
 
 
-def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observation]) -> Difference | None:
-    """Return the first difference. It compares as many steps as both runs have."""
+def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observation]) -> Iterator[Difference]:
+    """Yield the differences of as many steps as both runs have. An object differs anew after each step until it agrees."""
     ours: dict[str, Object | None] = {}
     theirs: dict[str, Object | None] = {}
+    differing: set[str] = set()
     for step, (one, other) in enumerate(zip(expected, seen, strict=False)):
         ours |= one.changes
         theirs |= other.changes
-        changed = sorted(one.changes.keys() | other.changes.keys())
+        changed = one.changes.keys() | other.changes.keys() | differing
+        differing = {key for key in changed if not _are_equal(ours.get(key), theirs.get(key))}
         pairs: list[tuple[str, str, Any, Any]] = [
             *(
                 (f"action {number}", "answer", *pair)
                 for number, pair in enumerate(zip(one.answers, other.answers, strict=True), 1)
             ),
-            *((key, "", ours.get(key), theirs.get(key)) for key in changed),
+            *((key, "", ours.get(key), theirs.get(key)) for key in sorted(differing)),
             *(
                 (kind, "(new objects)", one.created.get(kind, 0), other.created.get(kind, 0))
                 for kind in one.created | other.created
@@ -86,11 +109,10 @@ def compare(case: Case, expected: Iterable[Observation], seen: Iterable[Observat
         ]
         for subject, name, first, second in pairs:
             for field, *values in _iter_differences(first, second, name):
-                return Difference(step, subject, field, *values)
-    return None
+                yield Difference(step, subject, field, *values)
 
 
-def compare_with_reference(recording: Recording, release: Release) -> Difference | None:
+def compare_with_reference(recording: Recording, release: Release) -> list[Difference]:
     """Return how a recording differs from the reference, unless another tie or a timer at the end of a step explains it.
 
     Raises LimitReached if the case is too large to tell.
@@ -100,19 +122,25 @@ def compare_with_reference(recording: Recording, release: Release) -> Difference
     limit = None
     for chance, clock in ((Chance(), recording.clock), (Chance(1), recording.clock), (Chance(), earlier_ends)):
         try:
-            difference = _compare_once(recording, play(recording, release, chance, clock, recording.namespace))
+            differences = _compare_once(recording, play(recording, release, chance, clock, recording.namespace))
         except LimitReached as reached:
             limit = reached
             continue
-        if difference is None:
-            return None
-        found.append(difference)
+        if not differences:
+            return []
+        found.append(differences)
     if limit:
         raise limit
-    return max(found, key=lambda difference: difference.step)
+    # The nearest run of the reference may differ as early as the others, if the program has a difference in all of them.
+    return min(found, key=lambda differences: _count_by_step(differences, len(recording.steps)))
 
 
-def _compare_once(recording: Recording, reference: Iterator[Observation]) -> Difference | None:
+def _count_by_step(differences: list[Difference], steps: int) -> list[int]:
+    counts = Counter(difference.step for difference in differences)
+    return [counts[step] for step in range(steps)]
+
+
+def _compare_once(recording: Recording, reference: Iterator[Observation]) -> list[Difference]:
     expected: list[Observation] = []
     unrest: Unrest | None = None
     try:
@@ -120,12 +148,12 @@ def _compare_once(recording: Recording, reference: Iterator[Observation]) -> Dif
             expected.append(observation)  # noqa: PERF402  The steps before an exception are compared, too.
     except Unrest as error:
         unrest = error
-    difference = compare(recording, expected, recording.observations)
-    if difference or unrest is None:
-        return difference
-    if isinstance(unrest, TooManyWrites):
+    differences = [*compare(recording, expected, recording.observations)]
+    if unrest is None:
+        return differences
+    if isinstance(unrest, TooManyWrites) and not differences:
         raise LimitReached(f"step {len(expected)} is too large to compare: {unrest}")
-    return Difference(len(expected), "the work of the components", "", Described("no end"), Described("an end"))
+    return [*differences, Difference(len(expected), WORK, "", Described("no end"), Described("an end"))]
 
 
 def _is_punctual(case: Case, step: int) -> bool:
@@ -155,14 +183,16 @@ def _are_equal(one: Any, other: Any) -> bool:
 
 
 def _iter_differences(expected: Any, seen: Any, field: str) -> Iterator[tuple[str, Any, Any]]:
-    """Yield the innermost fields in which two values differ. An item of a list is named by its type, if it has one."""
+    """Yield the innermost fields in which two values differ. An item of a list is named by its type or its position."""
     if _are_equal(expected, seen):
         return
     if isinstance(expected, dict) and isinstance(seen, dict):
         for name in sorted(expected.keys() | seen.keys()):
             yield from _iter_differences(expected.get(name), seen.get(name), f"{field}.{name}" if field else name)
     elif field and isinstance(expected, list) and isinstance(seen, list) and len(expected) == len(seen):
-        for ours, theirs in zip(expected, seen, strict=True):
-            yield from _iter_differences(ours, theirs, f"{field}[{ours.get('type', '') if isinstance(ours, dict) else ''}]")
+        types = [item.get("type", "") if isinstance(item, dict) else "" for item in expected]
+        for position, (kind, ours, theirs) in enumerate(zip(types, expected, seen, strict=True)):
+            label = kind if kind and types.count(kind) == 1 else f"{kind} {position}".strip()
+            yield from _iter_differences(ours, theirs, f"{field}[{label}]")
     else:
         yield field, expected, seen

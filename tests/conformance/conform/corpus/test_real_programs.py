@@ -67,7 +67,7 @@ def test_the_real_control_plane_agrees_on_refusals_events_and_metrics():
     assert first["scaled"].changes["ReplicaSet/web"]["spec"]["replicas"] == 2
     assert first["refused"].events == ["StatefulSet Warning FailedCreate"]
     assert [observation.created["Pod"] for observation in recordings["free"].observations] == [1, 1]
-    assert [compare_with_reference(recordings[name], result.RECORDED) for name in ("refused", "free")] == [None, None]
+    assert [compare_with_reference(recordings[name], result.RECORDED) for name in ("refused", "free")] == [[], []]
 
 
 def test_a_scheduler_gets_the_binder_of_the_reference():
@@ -84,7 +84,7 @@ def test_a_scheduler_gets_the_binder_of_the_reference():
     ]
     recording = record([Case("bound", "scheduler-volumes", [actions])], ON_REFERENCE._replace(controller_manager=()), 8)["bound"]
     assert recording.observations[0].changes["Pod/a"]["spec"]["nodeName"] == "zzns-n1"
-    assert compare_with_reference(recording, result.RECORDED) is None
+    assert compare_with_reference(recording, result.RECORDED) == []
 
 
 @pytest.mark.parametrize(("bug", "verdict"), [("Release", Verdict.HOLDS), ("LostFinalizer", Verdict.VIOLATED)])

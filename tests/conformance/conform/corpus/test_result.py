@@ -3,8 +3,10 @@
 import gzip
 import json
 import shlex
+import tomllib
 from collections import Counter
 from copy import deepcopy
+from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
@@ -15,16 +17,25 @@ from kubeproof.conformance.commands.conform.component.job import make_jobs
 from kubeproof.conformance.commands.conform.component.options import ComponentOptions
 from kubeproof.conformance.conform.components import COMPONENTS, Component
 from kubeproof.conformance.conform.corpus.batches import make_batches
-from kubeproof.conformance.conform.corpus.selection import read_cases
+from kubeproof.conformance.conform.corpus.selection import is_custom, read_cases
 from kubeproof.conformance.library.arguments import open_execution
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.corpus import files, reference
-from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
-from kubeproof.conformance.systems.kubernetes.corpus.comparing import LAST_WRITE, Difference, compare_with_reference
+from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Observation, Recording
+from kubeproof.conformance.systems.kubernetes.corpus.comparing import (
+    LAST_WRITE,
+    WORK,
+    Difference,
+    compare,
+    compare_with_reference,
+)
+from kubeproof.conformance.systems.kubernetes.corpus.families import FAMILIES
 from kubeproof.conformance.systems.kubernetes.corpus.reference import USUAL_CLOCK, play
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described
-from tests.conformance.conform.corpus.cases import CONTAINERS, create, create_workload, make_case, write_program
+from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
+from tests.blocks import read_block
+from tests.conformance.conform.corpus.cases import create, create_workload, make_case, write_program
 
 result = pytest.importorskip("kubeproof.conformance.conform.corpus.result", exc_type=ImportError)
 recorder = pytest.importorskip("kubeproof.conformance.conform.corpus.recorder", exc_type=ImportError)
@@ -34,6 +45,10 @@ CASES = [make_case("a", steps=2), make_case("b"), make_case("c", "deployment")]
 AGREES, LATE, LIMIT, CRASH, NO_START = "agrees", "late", "limit", "crash", "no start"
 THROTTLED = "throttled "
 MISSING, SURPLUS = "missing", "surplus"
+REPAIRED, IDLE = "repaired", "idle"
+EVENT = "Event Pod Warning Preempted"
+UPDATE = "--accepted known.toml --update-accepted"
+EXCUSES = ("--baseline ./old", "--accepted known.toml")
 LOSSES = {LATE: recorder.Loss.LATE, CRASH: recorder.Loss.BATCH, NO_START: recorder.Loss.NO_START}
 
 
@@ -56,22 +71,32 @@ def compare_once(recording, release):
     return COMPARED[key]
 
 
-def record(case, field=AGREES, release=result.RECORDED):
-    """Return the reference's run, in which a field of the workload's status is 7, or the number after `=`.
-
-    After `Event `, the last step has that. With MISSING or SURPLUS, a pod is.
-    """
+def record(case, mistakes=AGREES, release=result.RECORDED):
+    """Return the reference's run with some mistakes, which are joined by `+`."""
     observations = play_once(case, release)
-    if field.startswith("Event "):
-        observations[-1].events.append(field.removeprefix("Event "))
-    elif field in (MISSING, SURPLUS):
-        changes = observations[0].changes
-        pod = next(key for key in changes if key.startswith("Pod/"))
-        changes |= {pod: None} if field == MISSING else {"Pod/other": changes[pod]}
-    elif field != AGREES:
-        name, _, value = field.partition("=")
-        observations[0].changes[f"{case.steps[0][0].kind}/web"]["status"][name] = int(value or 7)
+    if mistakes == IDLE:
+        observations = [*reference.ReferenceRun(FAMILIES[case.family]._replace(components=()), release).play(case)]
+    for mistake in mistakes.split("+"):
+        plant(mistake, f"{case.steps[0][0].kind}/web" if case.steps[0] else "", observations)
     return Recording(case.name, case.family, case.steps, "zzns", [*USUAL_CLOCK[: len(case.steps)]], observations)
+
+
+def plant(mistake, workload, observations):
+    """Make a field of the workload's status 7, or the number after `=`. After `Event `, the last step has that.
+
+    With MISSING or SURPLUS, a pod is, and `=` gives a surplus one a label. REPAIRED ends the following mistakes in the last step.
+    """
+    name, _, value = mistake.partition("=")
+    changes = observations[0].changes
+    if mistake.startswith("Event "):
+        observations[-1].events.append(mistake.removeprefix("Event "))
+    elif name in (MISSING, SURPLUS):
+        pod = next(key for key in changes if key.startswith("Pod/"))
+        changes |= {pod: None} if name == MISSING else {"Pod/other": changes[pod] | {"metadata": {"labels": {"a": value}}}}
+    elif mistake == REPAIRED:
+        observations[-1].changes[workload] = deepcopy(changes[workload])
+    elif mistake not in (AGREES, IDLE):
+        changes[workload]["status"][name] = int(value or 7)
 
 
 @pytest.fixture(autouse=True)
@@ -81,7 +106,7 @@ def small_corpus(monkeypatch, tmp_path):
     monkeypatch.setattr(files, "SHIPPED", tmp_path / "shipped")
     for family in ("replicaset", "deployment"):
         files.write_shipped(family, [record(case) for case in CASES if case.family == family], "v1.34.3")
-    for name, version in (("fork", "v1.34.3"), ("old", "v1.34.3"), ("newer", "v1.35.0")):
+    for name, version in (("fork", "v1.34.3"), ("old", "v1.34.3"), ("newer", "v1.35.0"), ("nameless", "like")):
         write_program(tmp_path / name, version)
 
 
@@ -188,42 +213,120 @@ def test_a_baseline_excuses_only_its_own_differences(conform):
     assert conform("corpus --baseline ./old -- ./fork", a=["replicas"], baseline={"a": [LATE]})["verdict"] == "unknown"
 
 
-def test_a_program_whose_cases_are_all_excused_does_not_pass(conform):
-    wrong = {case.name: ["replicas"] for case in CASES}
-    conform("corpus --accepted known.toml --update-accepted -- ./fork", **wrong)
-    for option in ("--baseline ./old", "--accepted known.toml"):
-        found = conform(f"corpus {option} -- ./fork", baseline=wrong, **wrong)
-        assert found["verdict"] == "unknown"
-        assert "in no case in which it has to act" in found["message"]
-
-
-def test_a_race_of_the_baseline_excuses_no_later_difference(conform):
-    late = ["Event Pod Warning Preempted"]
-    assert conform("corpus --baseline ./old -- ./fork", a=late, baseline={"a": ["replicas"]})["verdict"] == "holds"
-    assert conform("corpus --baseline ./old -- ./fork", a=late, baseline={"a": ["replicas", AGREES]})["verdict"] == "violated"
-
-
 @pytest.mark.parametrize(
     ("old", "new", "verdict"),
     [
         ([MISSING], [MISSING], "holds"),
         ([MISSING], [SURPLUS], "violated"),
         ([SURPLUS], [MISSING], "violated"),
+        (["surplus=1"], ["surplus=2"], "violated"),
+        (["surplus=1", "surplus=2", "surplus=3"], ["surplus=4", "surplus=5", "surplus=6"], "violated"),
         (["replicas=7"], ["replicas=8"], "violated"),
         (["replicas=7"], ["replicas=8", "replicas=9"], "violated"),
         (["replicas=7"], ["replicas=8", "replicas=7"], "holds"),
-        (["replicas=6", "replicas=7"], ["replicas=8", "replicas=9"], "holds"),
+        (["replicas=6", "replicas=7"], ["replicas=8"], "violated"),
+        (["replicas=2", "replicas=3", "replicas=4"], ["replicas=5", "replicas=6", "replicas=7"], "holds"),
+        (["replicas"], ["replicas+updatedReplicas"], "violated"),
+        (["replicas"], [f"replicas+{EVENT}"], "violated"),
+        (["replicas"], [EVENT], "violated"),
+        ([f"replicas+{EVENT}"], [EVENT], "holds"),
+        ([f"{REPAIRED}+replicas"], ["replicas"], "violated"),
+        (["replicas"], [f"{REPAIRED}+replicas"], "holds"),
+        (["replicas"], [THROTTLED + "replicas"], "unknown"),
     ],
 )
-def test_an_old_difference_excuses_only_its_own_values_unless_they_vary(conform, old, new, verdict):
-    conform("corpus --accepted known.toml --update-accepted -- ./fork", a=old)
-    for option in ("--baseline ./old", "--accepted known.toml"):
+def test_an_old_difference_excuses_nothing_else_in_its_case(conform, old, new, verdict):
+    conform(f"corpus {UPDATE} -- ./fork", a=old)
+    for option in EXCUSES:
         assert conform(f"corpus {option} -- ./fork", a=new, baseline={"a": old})["verdict"] == verdict
 
 
-def test_a_key_without_values_accepts_any(conform, tmp_path):
-    (tmp_path / "known.toml").write_text('"same_outcomes: replicaset ReplicaSet status.replicas" = "intended"\n')
-    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
+def test_an_old_difference_excuses_no_case_that_has_agreed(conform):
+    conform(f"corpus {UPDATE} -- ./fork", a=[MISSING], b=[MISSING, AGREES])
+    for option in EXCUSES:
+        found = conform(f"corpus {option} -- ./fork", a=[MISSING], b=[MISSING], baseline={"a": [MISSING]})
+        assert [group["faults"] for group in found["groups"]] == [["b"]]
+        assert option in found["groups"][0]["replay"].replace(str(Path.cwd()), ".")
+
+
+@pytest.mark.parametrize(("mistake", "verdict"), [("replicas", "holds"), (IDLE, "unknown")])
+def test_a_program_whose_cases_are_all_excused_passes_only_if_it_has_acted(conform, mistake, verdict):
+    wrong = {case.name: [mistake] for case in CASES}
+    conform(f"corpus {UPDATE} -- ./fork", **wrong)
+    for option in EXCUSES:
+        assert conform(f"corpus {option} -- ./fork", baseline=wrong, **wrong)["verdict"] == verdict
+
+
+def test_an_accepted_case_runs_once_and_counts_as_excused(conform):
+    conform(f"corpus {UPDATE} -- ./fork", a=["replicas"])
+    found = conform("corpus --accepted known.toml -- ./fork", a=["replicas"])
+    assert (found["verdict"], found["runs"]) == ("holds", 3)
+    assert found["subjects"] == {"case": {"total": 3, "checked": 2, "excused": 1}}
+
+
+@pytest.mark.parametrize(
+    ("mistake", "wide", "narrow"),
+    [
+        (MISSING, "Pod missing", "Pod/web-~1 missing"),
+        ("replicas", "ReplicaSet status.replicas", "ReplicaSet/web status.replicas 7 for 1"),
+        ("replicas", "ReplicaSet status.replicas 7 for 1", "ReplicaSet/web status.replicas 7 for 1"),
+    ],
+)
+def test_a_key_without_a_case_accepts_nothing_and_is_replaced(conform, tmp_path, mistake, wide, narrow):
+    wide = f"same_outcomes: replicaset {wide}"
+    narrow = f"same_outcomes: case replicaset/b step 0 {narrow}"
+    (tmp_path / "known.toml").write_text(f'"{wide}" = "my reason"\n')
+    found = conform(f"corpus {UPDATE} -- ./fork", b=[mistake])
+    assert (found["verdict"], found["accepted_differences"]["too_wide"]) == ("violated", {wide: [narrow]})
+    assert tomllib.loads((tmp_path / "known.toml").read_text()) == {narrow: "my reason"}
+
+
+def test_the_key_in_the_manual_has_the_form_of_a_written_one():
+    examination = result.Examination(result.Runs(Case("job-1a1b9c", "job", [[]])), result.Runs(CASES[0]), ())
+    key = examination.choose_key(Difference(3, "Job/a", "status.ready", 1, 2))
+    assert [*tomllib.loads(read_block("docs/conform-components.md", "same_outcomes: case"))] == [key]
+
+
+def test_an_update_removes_only_the_keys_of_steps_that_have_run(conform, tmp_path):
+    def list_steps():
+        return [" ".join(key.split()[2:5]) for key in tomllib.loads((tmp_path / "known.toml").read_text())]
+
+    found = conform(f"corpus {UPDATE} -- ./fork", a=["replicas"], c=["replicas"])
+    shortened = next(group["file"] for group in found["groups"] if group["faults"] == ["a"])
+    conform(f"{shortened} {UPDATE} -- ./fork")
+    assert list_steps() == ["deployment/c step 0", "replicaset/a step 1"]
+    conform(f"corpus --family replicaset {UPDATE} -- ./fork")
+    assert list_steps() == ["deployment/c step 0"]
+
+
+def test_an_update_keeps_the_other_value_of_a_race(conform):
+    conform(f"corpus {UPDATE} -- ./fork", b=["replicas=6", "replicas=7"])
+    conform(f"corpus {UPDATE} -- ./fork", b=["replicas=6"])
+    assert conform("corpus --accepted known.toml -- ./fork", b=["replicas=7"])["verdict"] == "holds"
+
+
+def test_no_excuse_covers_the_steps_that_the_reference_cannot_follow(conform, monkeypatch):
+    conform(f"corpus {UPDATE} -- ./fork", a=["replicas"])
+
+    def give_up(recording, release):
+        return [*compare_once(recording, release), Difference(1, WORK, "", Described("no end"), Described("an end"))]
+
+    monkeypatch.setattr("kubeproof.conformance.conform.corpus.trial.compare_with_reference", give_up)
+    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "unknown"
+
+
+def test_equal_mistakes_in_two_items_of_a_list_are_two_differences():
+    def observe(is_ready):
+        return [Observation(changes={"EndpointSlice/a": {"endpoints": [{"ready": is_ready}] * 2}})]
+
+    differences = [*compare(CASES[1], observe(True), observe(False))]
+    assert [difference.field for difference in differences] == ["endpoints[0].ready", "endpoints[1].ready"]
+    assert {difference.place for difference in differences} == {"EndpointSlice endpoints[].ready"}
+
+
+def test_a_failed_case_has_a_report(conform, tmp_path):
+    assert conform("corpus --report page.html -- ./fork", a=["replicas"])["verdict"] == "violated"
+    assert "kubectl create" in (tmp_path / "page.html").read_text()
 
 
 @pytest.mark.parametrize(
@@ -246,21 +349,20 @@ def test_an_accepted_event_hides_no_other(conform):
     assert conform("corpus --accepted known.toml -- ./fork", a=["Event Pod Normal Scheduled"])["verdict"] == "violated"
 
 
-def test_an_accepted_difference_hides_none_of_another_case(conform, tmp_path):
-    assert conform("corpus --accepted known.toml --update-accepted -- ./fork", a=["replicas"])["verdict"] == "violated"
-    assert "same_outcomes: replicaset ReplicaSet status.replicas 7 for 1" in (tmp_path / "known.toml").read_text()
-    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"])["verdict"] == "holds"
-    assert conform("corpus --accepted known.toml -- ./fork", a=["replicas"], b=["readyReplicas"])["verdict"] == "violated"
-
-
-@pytest.mark.parametrize("command", ["./newer", "./fork --emulated-version=1.33"])
-def test_a_release_without_answers_gets_no_alarm_unless_the_user_asks(conform, command):
-    found = conform(f"corpus -- {command}", a=["replicas"], b=[LATE])
-    assert found["verdict"] == "holds"
-    assert found["properties"] == {"some_cases_agree": "holds"}
-    assert "may be intended" in found["not_judged"]["same_outcomes"]
+@pytest.mark.parametrize("command", ["./newer", "./fork --emulated-version=1.33", "./nameless"])
+def test_a_difference_of_another_release_is_unknown_until_it_is_excused(conform, command):
+    assert conform(f"corpus -- {command}")["properties"] == {"same_outcomes": "holds"}
+    found = conform(f"corpus {UPDATE} -- {command}", a=["replicas"])
+    assert found["verdict"] == "unknown"
     assert [difference["faults"] for difference in found["differences"]] == [["a"]]
+    for option in EXCUSES:
+        assert conform(f"corpus {option} -- {command}", a=["replicas"], baseline={"a": ["replicas"]})["verdict"] == "holds"
+    assert conform(f"corpus --accepted known.toml -- {command}", b=["replicas"])["verdict"] == "unknown"
     assert conform(f"corpus --release 1.34 -- {command}", a=["replicas"])["verdict"] == "violated"
+
+
+def test_a_difference_that_may_be_intended_comes_with_the_ways_to_excuse_it(conform, screen):
+    screen(conform("corpus -- ./newer", a=["replicas"], as_json=False))
 
 
 @pytest.mark.parametrize("flag", ["--feature-gates=MyGate=true", "--my-flag", "--min-resync-period 1s"])
@@ -294,25 +396,21 @@ def test_the_flag_of_a_controller_concerns_only_its_family(conform, flag, verdic
 
 
 @pytest.mark.parametrize(("program", "release"), [("./newer", "1.35"), ("./fork", "1.36")])
-def test_the_release_of_a_survey_asks_for_no_comparison(conform, monkeypatch, program, release):
+def test_the_release_of_a_survey_makes_no_difference_certain(conform, monkeypatch, program, release):
     monkeypatch.setattr(Component, "find_plans", lambda _: {})
     monkeypatch.setattr(Component, "find_further_plans", lambda _: {})
-    assert conform(f"--release {release} -- {program}", a=["replicas"])["properties"] == {"some_cases_agree": "holds"}
+    assert conform(f"--release {release} -- {program}", a=["replicas"])["verdict"] == "unknown"
 
 
 @pytest.mark.parametrize(
-    ("runs", "verdict"), [([LIMIT], "unknown"), ([CRASH], "unknown"), ([CRASH, AGREES], "holds"), ([NO_START], "holds")]
+    ("runs", "verdict"),
+    [([LIMIT], "unknown"), ([CRASH], "unknown"), ([CRASH, AGREES], "holds"), ([NO_START], "unknown"), ([LATE], "unknown")],
 )
 def test_a_limit_or_a_crash_is_no_pass_in_any_release(conform, runs, verdict):
-    assert conform("corpus -- ./newer", b=runs)["verdict"] == verdict
-
-
-def test_a_program_that_agrees_only_where_it_has_nothing_to_do_does_not_pass(conform):
-    idle = Case("idle", "deployment", [[create("Pod", "a", spec={"containers": CONTAINERS})]])
-    files.write_shipped("deployment", [record(idle), record(CASES[2])], "v1.34.3")
-    found = conform("corpus --family deployment -- ./newer", c=["replicas"])
-    assert found["verdict"] == "unknown"
-    assert "in no case in which it has to act" in found["message"]
+    found = conform("corpus -- ./newer", b=runs)
+    assert found["verdict"] == verdict
+    assert found["subjects"]["case"]["total"] == 3
+    assert (found["subjects"]["case"]["checked"] == 3) is (verdict == "holds")
 
 
 @pytest.mark.parametrize(("first", "verdict"), [(LATE, "holds"), (CRASH, "holds"), (NO_START, "unknown")])
@@ -343,6 +441,13 @@ def test_a_case_that_crashes_the_program_is_the_only_one_without_a_verdict():
 def test_families_can_be_omitted(conform, option):
     found = conform(f"corpus {option} -- ./fork", c=["replicas"])
     assert (found["verdict"], found["tests"]) == ("holds", 2)
+    assert found["subjects"]["case"]["checked"] == 2
+    assert f"{option.split()[0]} omits" in found["notes"][0]
+
+
+def test_each_family_can_be_omitted_for_a_release_that_lacks_its_controller():
+    names = [subject.name for subject in SUBJECTS]
+    assert [family for family in FAMILIES if not is_custom(family, names)] == []
 
 
 @pytest.mark.parametrize(
