@@ -14,10 +14,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
     at,
     controller,
     finalizers,
+    has,
     has_ended,
     is_active,
     is_deleted,
     is_healthy,
+    items,
     labels,
     name,
     namespace,
@@ -254,6 +256,7 @@ def _select_daemon_pod(objects: Objects, write: Write) -> Excerpt | None:
 
 # ---- Jobs
 
+CRITERIA_MET = "SuccessCriteriaMet"
 NO_SUSPENSION = "it has no suspension, and its parallelism never falls"
 
 
@@ -314,8 +317,12 @@ def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt |
         found = [write.old]
     pods = [_fail_if_deleted(pod, listed) for pod in found if pod and controller(pod) == uid(job)]
     pods = [pod for pod in pods if is_active(pod) or TRACKING in finalizers(pod) or uid(pod) in listed]
-    counted = min(count_successes(job), GAP)
-    missing = min(job["spec"]["completions"] - count_successes(job), len(kept) + GAP)
+    successes = count_successes(job)
+    if write.kind == "jobs" and (further := _count_further_successes(objects, job, write.value)) is not None:
+        successes += further
+        write = write._replace(new=_set_complete(write.value))
+    counted = min(successes, GAP)
+    missing = min(job["spec"]["completions"] - successes, len(kept) + GAP)
     short = set_spec(job, parallelism=max(1, len(kept)), completions=max(1, counted + missing))
     past = [*create_all("pods", pods), *create_all("jobs", [_set_progress(short, counted, kept)])]
     if write.kind == "jobs":
@@ -331,6 +338,27 @@ def _select_accounting(objects: Objects, job: Object, write: Write) -> Excerpt |
     hypothesis = "own_pods" if active and not caveat and active > _count_missing(objects, job) else ""
     write = write._replace(new=write.new and _fail_if_deleted(write.new, listed))
     return Excerpt(past, write, caveat, job, hypothesis=hypothesis)
+
+
+def _count_further_successes(objects: Objects, job: Object, written: Object) -> int | None:
+    """Return how many pods count besides status.succeeded, if a status declares a success for which it has too few.
+
+    A deleted pod that succeeds while it is listed as failed counts for the outcome (getNewFinishedPods). It is gone before the
+    Job is Complete. So the guards of `finish` are checked for SuccessCriteriaMet, when its phase can still be read, and after
+    that condition any failure may have been such a pod.
+    """
+    if count_successes(written) + len(list_successes(written)) >= job["spec"]["completions"] or has(job, "Complete"):
+        return None
+    if has(job, CRITERIA_MET) and has(written, "Complete"):
+        return int(at(job, "status", "failed") or 0) + len(items(job, "status", "uncountedTerminatedPods", "failed"))
+    if has(written, CRITERIA_MET) and not (has(job, CRITERIA_MET) or has(written, "Complete")):
+        newly_counted = {*list_successes(job)} - {*list_successes(written)}
+        return len(_find_uncounted(written, objects.list_unsettled_pods(uid(job))) - newly_counted)
+    return None
+
+
+def _set_complete(job: Object) -> Object:
+    return job | {"status": job["status"] | {"conditions": [{"type": "Complete", "status": "True"}]}}
 
 
 def _is_listed_or_failed(pod: Object, listed: set[str]) -> bool:

@@ -114,6 +114,23 @@ def draw_completion(random):
     return stored, Write("job-controller", "jobs", job, complete), counted + pods >= completions
 
 
+def draw_late_success(random):
+    """A deleted pod that is listed as failed counts for the outcome if it has succeeded. It is gone when the Job is Complete."""
+    counted = draw_count(random)
+    late = random.randint(0, 2)
+    completions = counted + random.randint(1, 3)
+    status = {"succeeded": counted, "uncountedTerminatedPods": {"failed": [f"late-{n}" for n in range(late)] + ["failed-0"]}}
+    job = make("Job", "work", {"parallelism": 3, "completions": completions}, status)
+    met = job | {"status": status | {"conditions": [{"type": "SuccessCriteriaMet", "status": "True"}]}}
+    if random.random() < 0.5:
+        conditions = [*met["status"]["conditions"], {"type": "Complete", "status": "True"}]
+        complete = job | {"status": {"succeeded": counted, "failed": late + 1, "conditions": conditions}}
+        return [met], Write("job-controller", "jobs", met, complete), counted + late + 1 >= completions
+    pods = make_pods("late", late, {"phase": "Succeeded"}, job, deletionTimestamp="2026-01-01T00:00:00Z", **TRACKED)
+    pods += make_pods("failed", 1, {"phase": "Failed"}, job, **TRACKED)
+    return [job, *pods], Write("job-controller", "jobs", job, met), counted + late >= completions
+
+
 def draw_allowance(random):
     needed = draw_count(random)
     allowed = draw_count(random) + 1
@@ -145,6 +162,7 @@ CASES = [
     ("availability", draw_reduction),
     ("job", draw_start),
     ("job", draw_completion),
+    ("job", draw_late_success),
     ("disruption", draw_allowance),
     ("conditional_binding", draw_binding),
 ]
