@@ -2,7 +2,8 @@
 
 UIDs, suffixes of generated names, cluster IPs and node ports differ in every run. To make recordings comparable, record.py
 writes them as `<uid 2>`, `<suffix 1>`, `<ip 1>` and `<port 1>`. Each kind is numbered in order of first appearance, and the
-fields of an object are visited in sorted order.
+fields of an object are visited in sorted order. An address or a port that the server draws again after it has freed it gets a
+new placeholder (allocations.py).
 
 Resource versions are numbered by rank: `v5` is the fifth lowest version of any object. A list, a table or a bookmark carries
 the version of a whole state of the store: `v5+` is a state that includes version 5, but not yet 6.
@@ -13,6 +14,7 @@ from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from kubeproof.conformance.record.kubernetes.allocations import Allocations
 from kubeproof.impl.apiserver.metadata import GENERATED
 
 Object = dict[str, Any]
@@ -23,6 +25,7 @@ CLIENT_UID_PREFIX = "00000000-"
 ADDRESS = re.compile(r"\d+\.\d+\.(?!0\.[01]\b)\d+\.\d+")
 """A cluster IP that a server may allocate. The first of a range is that of dry runs, and the second that of `kubernetes`."""
 NODE_PORT = re.compile(r"(?<=:)3\d{4}(?=/)")
+PORT_FIELDS = ("nodePort", "healthCheckNodePort")
 NODE_PORT_MAX = 32767
 """Dry runs return ports above this one, and always the same ones."""
 VOLUME = re.compile(rf"(kube-api-access-)([{GENERATED}]{{5}})")
@@ -40,8 +43,9 @@ class Numbering:
     def __init__(self, responses: Sequence[Any], requests_text: str) -> None:
         self._asked = requests_text
         self._versions = sorted({version for response in responses for version in _find_versions(response)})
-        self._numbers: dict[str, dict[str, str]] = {}
+        self._numbers: dict[str, dict[tuple[str, int], str]] = {}
         self._names: dict[str, str] = {}
+        self._allocations = Allocations()
         self._addresses = {address for response in responses for address in _find_cluster_ips(response)}
         self._addresses -= set(ADDRESS.findall(requests_text))
 
@@ -53,9 +57,16 @@ class Numbering:
             return [self.substitute(item) for item in value]
         return self._substitute_text(value) if isinstance(value, str) else value
 
+    def note_deletion(self, response: Any) -> None:
+        """Note that a successful deletion with this response has freed the addresses and ports of its Services."""
+        for part in _walk_objects(response):
+            if "uid" in part and not part.get("finalizers"):  # These are metadata, or the details of a Status.
+                self._allocations.free(str(part["uid"]))
+
     def _substitute_object(self, value: Object, *, is_state: bool) -> Object:
         if isinstance(metadata := value.get("metadata"), dict):
             self._note_name(metadata)
+            self._note_allocations(metadata, value.get("spec"))
         result: Object = {}
         for name in sorted(value):
             child = value[name]
@@ -65,7 +76,7 @@ class Numbering:
                 result[name] = self._substitute_version(child, is_state=is_state)
             elif name == "object" and value.get("type") == "BOOKMARK":
                 result[name] = self.substitute(child, is_state=True)
-            elif name in ("nodePort", "healthCheckNodePort") and self._is_chosen_port(child):
+            elif name in PORT_FIELDS and self._is_chosen_port(child):
                 result[name] = self._assign_placeholder("port", str(child))
             else:
                 result[name] = self.substitute(child)
@@ -76,7 +87,7 @@ class Numbering:
 
     def _assign_placeholder(self, sort: str, choice: str) -> str:
         known = self._numbers.setdefault(sort, {})
-        return known.setdefault(choice, f"<{sort} {len(known) + 1}>")
+        return known.setdefault(self._allocations.identify(choice), f"<{sort} {len(known) + 1}>")
 
     def _substitute_version(self, text: str, *, is_state: bool) -> str:
         if not text.isdigit():
@@ -98,6 +109,17 @@ class Numbering:
         return UID.sub(
             lambda found: found[0] if found[0].startswith(CLIENT_UID_PREFIX) else self._assign_placeholder("uid", found[0]), text
         )
+
+    def _note_allocations(self, metadata: Object, spec: Any) -> None:
+        """Note the addresses and ports that a stored version of a Service has."""
+        version = str(metadata.get("resourceVersion"))
+        if not (isinstance(spec, dict) and ("clusterIP" in spec or "externalName" in spec) and version.isdigit()):
+            return
+        uid = str(metadata.get("uid"))
+        ports = {str(part[name]) for part in _walk_objects(spec) for name in PORT_FIELDS if name in part}
+        self._allocations.observe(uid, int(version), {*_find_cluster_ips(spec), *ports})
+        if metadata.get("deletionTimestamp") and not metadata.get("finalizers"):
+            self._allocations.free(uid)
 
     def _note_name(self, metadata: Object) -> None:
         """Assign a placeholder to the name, if the server has derived it from `generateName`."""

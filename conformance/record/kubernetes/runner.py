@@ -285,6 +285,8 @@ class ScriptRunner:
                 messages = {name: text for name, text in (("message", message), ("warnings", warnings)) if text}
                 shown |= {"code": code, "answer": numbering.substitute(response)} | messages
                 shown |= {"foreign": numbering.substitute(foreign)} if foreign else {}
+                if line.step.method == "DELETE" and code < 300 and "dryRun" not in json.dumps(line.shown):
+                    numbering.note_deletion(response)
             recorded.append(shown)
         return recorded
 

@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Comparison
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.normal_form import normalize_response
 
 NAMES = ("kind", "causes", "columnDefinitions", "nodePort", "clusterIP", "clusterIPs", "name", "generateName", "items", "object")
@@ -24,3 +25,26 @@ def test_kinds_of_users_are_objects(kind: str) -> None:
     assert Numbering([answer], "").substitute(normalize_response(answer)) == given | {
         "metadata": {"name": "a", "resourceVersion": "v1"}
     }
+
+
+def make_service(number: int, version: int, choice: int | None) -> dict[str, Any]:
+    spec = {"clusterIP": f"10.96.1.{choice}", "ports": [{"nodePort": 31000 + choice}]} if choice else {"externalName": "a"}
+    return {"metadata": {"uid": f"00000000-{number}", "resourceVersion": str(version)}, "spec": spec}
+
+
+@pytest.mark.parametrize(("freeing", "differs"), [("deletion", False), ("update", False), ("none", True)])
+def test_a_server_may_draw_again_only_what_it_has_freed(freeing: str, differs: bool) -> None:
+    def list_responses(second_choice: int) -> list[dict[str, Any]]:
+        first = make_service(1, 1, 7)
+        between = make_service(1, 2, None) if freeing == "update" else first
+        return [first, between, make_service(2, 3, second_choice), first]  # A watch shows the first one once more.
+
+    responses = list_responses(7)
+    numbering = Numbering(responses, "")
+    comparison = Comparison()
+    differences = []
+    for index, (response, expected) in enumerate(zip(responses, list_responses(8), strict=True)):
+        differences.append(comparison.find_difference(expected, numbering.substitute(response)))
+        if index == 1 and freeing == "deletion":
+            numbering.note_deletion(response)
+    assert any(differences) == differs
