@@ -515,7 +515,7 @@ def _add_refusals(inputs: Inputs, application: Application, accepted: Sequence[A
             ref = refer_to(application.owner) if application.owner else refusal.cause
             location = Location(refusal.file, refusal.line or 1)
             fact = make_fact(OBJECTS_ACCEPTED, ref, location, refusal.problem, ("refused", refusal.field), refusal.cause)
-            risks.append(fact._replace(accepted_as=OBJECTS_ACCEPTED, fix=refusal.fix))
+            risks.append(fact._replace(fix=refusal.fix))
         else:
             gaps += report_refusal(application, refusal, accepted)
     return replace(inputs, risks=tuple(risks), gaps=tuple(gaps))

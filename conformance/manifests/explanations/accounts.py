@@ -6,14 +6,16 @@ the claim, and reported as not checked.
 """
 
 from collections.abc import Collection, Hashable, Iterator, Sequence
+from functools import partial
 
 from kubeproof.conformance.manifests.explanations.inherited import Inheritance
 from kubeproof.conformance.manifests.explanations.narratives import abbreviate_names
 from kubeproof.conformance.manifests.model.cluster.webhooks import find_fail_closed
-from kubeproof.conformance.manifests.model.properties import OF_CONVERGED_STATES, PROPERTIES
+from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
+from kubeproof.conformance.manifests.model.properties import OF_CONVERGED_STATES, PROPERTIES, WITH_CAUSES
 from kubeproof.conformance.manifests.outcomes import Counterexample, Loss, Outcome, Violation
 from kubeproof.conformance.manifests.planning.rounds import accepts_unfinished
-from kubeproof.conformance.manifests.reading.accepted import LEFT_OUT, advise_acceptance, format_entry
+from kubeproof.conformance.manifests.reading.accepted import LEFT_OUT, WITHDRAWN, advise_acceptance, format_entry
 from kubeproof.conformance.manifests.reading.left_out import depends_on, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.risks import (
@@ -25,6 +27,7 @@ from kubeproof.conformance.manifests.review.risks import (
     Risk,
     report_risks,
 )
+from kubeproof.conformance.manifests.search.search import LIVELOCK
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.evidence import Place
@@ -72,7 +75,7 @@ def build_account(
             account.extend(_exclude_search(outcome, str(risk)))
     for ref, field in inputs.guessed.items():
         account.extend(_exclude_search(outcome, f"{field} of {ref} has no usable value"))
-    for example in _select_reported(outcome, inheritance):
+    for example in _select_reported(outcome, inputs, inheritance):
         violation = _excuse(example, inputs, inheritance)
         name = violation.property
         if not inexact.isdisjoint(example.workloads):
@@ -92,6 +95,8 @@ def build_account(
             account.findings.append(violation)
             if violation.excuse:
                 account.outside[name] = _describe_acceptance(example.subject, violation.excuse.effect)
+                if violation.excuse.id == ACCEPTED:
+                    account.extend(_account_for_rest(example, outcome.checked, inputs))
     return account
 
 
@@ -153,19 +158,50 @@ def _account_for_search(outcome: Outcome, inputs: Inputs, gap: Gap) -> Account:
     return Account([RENDERED], outside=dict.fromkeys(gap.properties or (), f"it is accepted that {gap.reason}"))
 
 
-def _select_reported(outcome: Outcome, inheritance: Inheritance) -> Iterator[Counterexample]:
-    """Yield one counterexample for each property and object. Of several causes or offences, it is a new one."""
+def _select_reported(outcome: Outcome, inputs: Inputs, inheritance: Inheritance) -> Iterator[Counterexample]:
+    """Yield one counterexample for each property and object. Of several causes or offences, it is one without an excuse."""
+
+    def rank(example: Counterexample) -> tuple[bool, bool]:
+        return bool(_excuse(example, inputs, inheritance).excuse), example.identity in inheritance.undecided
+
     alike: dict[Hashable, list[Counterexample]] = {}
     for example in outcome.counterexamples:
         alike.setdefault(example.identity.omit_code(), []).append(example)
     for examples in alike.values():
-        yield min(examples, key=lambda each: (each.identity in inheritance.inherited, each.identity in inheritance.undecided))
+        yield min(examples, key=rank)
 
 
 def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:
     """Return why the user accepts a violation, or None if no acceptance fits its event, property and objects."""
-    concerned = list_concerned(example) or [*inputs.origins]  # An invariant without an offender concerns all objects.
-    return inputs.find_acceptance_reason(example.violation.property, example.event, concerned, needs_delay=example.needs_delay)
+    name = example.violation.property
+    find = partial(inputs.find_acceptance_reason, name, example.event, needs_delay=example.needs_delay)
+    if name == "budget_kept" and example.workloads:
+        # Each workload of a shared budget can break it alone, and the search keeps only one counterexample for all of them.
+        reasons = [find([workload, *example.violation.objects]) for workload in example.workloads]
+        return None if None in reasons else reasons[0]
+    return find(list_concerned(example) or [*inputs.origins])  # An invariant without an offender concerns all objects.
+
+
+def _account_for_rest(example: Counterexample, checked: Sequence[str], inputs: Inputs) -> Account:
+    """Return the gap behind an accepted violation after which the event cannot happen to a workload."""
+    name = example.violation.property
+    workload = example.subject
+    if workload is None or example.event == "install" or name not in (*WITH_CAUSES, LIVELOCK[0]):
+        return Account()
+    placements = example.start, *[step.placement for step in example.steps]
+    has_served = any(pod.workload == workload and pod.phase == "ready" for each in placements for pod in each.pods)
+    if name == LIVELOCK[0]:
+        reason = f"the pods of {workload} may never come to rest"
+    elif workload.kind in ROLLING and not has_served:
+        reason = f"no pod of {workload} becomes ready"
+    else:
+        return Account()
+    reason = f"{reason}, so what the event does to them is not checked"
+    others = tuple(other for other in checked if other in PROPERTIES and other != name)
+    if accepts_unfinished(inputs.accepted, example.event, [workload]):
+        return Account([RENDERED], outside=dict.fromkeys(others, f"it is accepted that {reason}"))
+    doubt = Doubt(reason, place=_locate([workload], inputs), accept=format_entry(LEFT_OUT, workload))
+    return Account(gaps=[Gap(GapKind.UNSETTLED, f"{reason}. {advise_acceptance(LEFT_OUT, workload)}", others, doubts=(doubt,))])
 
 
 def list_concerned(example: Counterexample) -> list[Ref]:
@@ -184,7 +220,17 @@ def _excuse(example: Counterexample, inputs: Inputs, inheritance: Inheritance) -
 def list_open_risks(inputs: Inputs, event: str, inherited: Collection[Hashable]) -> list[Risk]:
     """Return the risks that are neither accepted nor inherited."""
     risks = [risk for risk in inputs.risks if risk.key not in inherited]
-    return [risk for risk in risks if not inputs.find_acceptance_reason(risk.accepted_as, event, risk.objects)]
+    return [risk for risk in risks if not _find_risk_reason(inputs, event, risk)]
+
+
+def _find_risk_reason(inputs: Inputs, event: str, risk: Risk) -> str | None:
+    """Return why the user accepts a risk. An entry for the warnings or the unmodelled fields of an object excuses no fact."""
+    if risk.effect is not Effect.FACT:
+        return inputs.find_acceptance_reason(risk.accepted_as, event, risk.objects)
+    reason = inputs.find_acceptance_reason(risk.properties[0], event, risk.objects)
+    if not reason and risk.accepted_as == WITHDRAWN and risk.target:  # The user may accept the removal of this very object.
+        return inputs.find_acceptance_reason(WITHDRAWN, event, [risk.target])
+    return reason
 
 
 def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[Hashable]) -> Account:
@@ -201,8 +247,7 @@ def _account_for_facts(outcome: Outcome, inputs: Inputs, inherited: Collection[H
             evidence=[risk],
             advice=risk.fix,
         )
-        reasons = [inputs.find_acceptance_reason(given, outcome.event, risk.objects) for given in (name, risk.accepted_as)]
-        if reason := next(filter(None, reasons), None):
+        if reason := _find_risk_reason(inputs, outcome.event, risk):
             finding = accept(finding, ACCEPTED, reason)
         elif risk.key in inherited:
             finding = accept(finding, INHERITED, REASON)

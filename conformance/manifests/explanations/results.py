@@ -281,7 +281,8 @@ class _Reporter:
         decision = decide(account)
         examples: dict[object, Counterexample] = {
             (example.violation.property, example.violation.code, *example.violation.objects): example
-            for example in outcome.counterexamples
+            # Of those with the same key, the last one stays. It must not be an accepted one if another is not.
+            for example in sorted(outcome.counterexamples, key=lambda each: find_user_reason(self.inputs, each) is None)
         }
         at_minimum = find_installed_at_minimum(self.problem, outcome.event) if examples else set()
         violations: list[ManifestViolation] = []

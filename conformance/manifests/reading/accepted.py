@@ -41,7 +41,9 @@ WITHDRAWN = "withdrawn"
 """The pseudo property with which a user accepts that a change takes something from a program or its clients."""
 ROLLOUT_OVER_BUDGET = "rollout_over_budget"
 """The pseudo property with which a user accepts that the default rollout of a Deployment exceeds its budget."""
-PSEUDO_PROPERTIES = (LEFT_OUT, UNMODELLED, EXTERNAL, WITHDRAWN, ROLLOUT_OVER_BUDGET)
+TYPO = "typo"
+"""The pseudo property with which a user accepts what only looks like a mistake, such as a selector that matches no pod."""
+PSEUDO_PROPERTIES = (LEFT_OUT, UNMODELLED, EXTERNAL, WITHDRAWN, ROLLOUT_OVER_BUDGET, TYPO)
 FILE = "File"
 """The kind by which a user accepts an error that belongs to no object."""
 KINDS_BY_ALIAS = {

@@ -9,11 +9,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 
 from kubeproof.conformance.manifests.model.cluster.label_index import LabelIndex
+from kubeproof.conformance.manifests.reading.accepted import TYPO
 from kubeproof.conformance.manifests.reading.app_version import AppVersion, exists_everywhere
 from kubeproof.conformance.manifests.review.citing import Keys
 from kubeproof.conformance.manifests.review.fields.rows import list_ports
 from kubeproof.conformance.manifests.review.resolving import AUTOSCALER, find_naming_paths
-from kubeproof.conformance.manifests.review.risks import NAMES_RESOLVE, Effect, Risk, locate
+from kubeproof.conformance.manifests.review.risks import Effect, Risk, locate
 from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import find_scale_target
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Decoder, Found, find_pod_template
@@ -214,6 +215,4 @@ def _find_similar(name: str, known: Iterable[str]) -> str:
 
 def _warn(found: Found, keys: Keys, text: str, fix: str, target: Ref | None = None) -> Risk:
     location = locate(found.origin, *keys)
-    return Risk(
-        found.ref, location, text, ("slip", *keys[-1:]), Effect.WARNING, target=target, accepted_as=NAMES_RESOLVE, fix=fix
-    )
+    return Risk(found.ref, location, text, ("slip", *keys[-1:]), Effect.WARNING, target=target, accepted_as=TYPO, fix=fix)

@@ -100,9 +100,9 @@ def test_a_fact_blocks(name):
     assert check() == (1, property_, 1)
 
 
-def test_a_fact_is_accepted_by_its_property_or_its_former_class():
+def test_a_fact_is_accepted_only_by_its_property():
     propose([SETTINGS], [REJECTED])
-    assert [check(accept=[name])[0] for name in ("objects_accepted", "unmodelled", "withdrawn")] == [0, 0, 1]
+    assert [check(accept=[name])[0] for name in ("objects_accepted", "unmodelled", "withdrawn")] == [0, 1, 1]
 
 
 @pytest.mark.parametrize("name", list_cases(HARMLESS, "another message for an old fact", "a Secret moves to an operator"))

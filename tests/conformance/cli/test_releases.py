@@ -98,6 +98,11 @@ def test_a_wrong_release_in_a_file_has_its_line(run, name, text, command):
     assert f"{name}:2" in output
 
 
+@pytest.mark.parametrize(("number", "label"), [(1.8, "1.8"), (1.9, "1.9"), (1.30, "1.30"), (1.20, "1.20"), (1.35, "1.35")])
+def test_a_number_gets_back_its_zero_only_if_that_release_exists(number, label):
+    assert choose_release(number).label == label
+
+
 def test_a_hazard_of_one_release_replays(run, results):
     [result] = results("explore failover --set replicas=2 deletions=0 --release v1.34.2 --forbid overcommitted_node")
     assert (result["verdict"], result["release"]) == ("violated", "1.34")

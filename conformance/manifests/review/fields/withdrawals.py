@@ -10,6 +10,7 @@ from math import inf
 from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.reading.app_version import AppVersion
 from kubeproof.conformance.manifests.review.fields import permissions, policies
+from kubeproof.conformance.manifests.review.fields.overlaps import find_overlaps
 from kubeproof.conformance.manifests.review.fields.timing import Allowance, TimeLimit, list_time_limits
 from kubeproof.conformance.manifests.review.risks import Risk, locate, make_withdrawal
 from kubeproof.conformance.systems.kubernetes.inputs.applying.references import Reference
@@ -33,6 +34,7 @@ def find_withdrawals(old: AppVersion, new: AppVersion, pruned: Collection[Ref]) 
     kept = {ref: manifest for ref, manifest in old.unread.items() if ref not in pruned}
     applied = replace(new, unread={**kept, **new.unread})
     yield from _compare_replicas(old, new)
+    yield from find_overlaps(old, new)
     shortened = {risk.key: risk for risk in _compare_time_limits(old, new)}
     yield from shortened.values()
     for before in old.objects:

@@ -4,11 +4,15 @@ import pytest
 
 import kubeproof
 from kubeproof.conformance.manifests.checking import check_applications
+from kubeproof.conformance.manifests.reading.accepted import Acceptance
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.workers.executor import WorkerLost
+from tests.conformance.manifests import builders as b
+from tests.conformance.manifests.applications import MOUNTS_CLAIM, claim, decide
 from tests.conformance.manifests.explanations.shops import HOST, budget, saved, service, workload
+from tests.conformance.manifests.reading.test_changing import web
 
 
 @pytest.fixture
@@ -94,3 +98,34 @@ def test_a_lost_worker_is_a_gap(tmp_path, objects, verdict):
     [result] = check_applications(settings, Limits(), executor=LosingExecutor(), suggest=False)
     assert (result.verdict, [gap.kind for gap in result.gaps]) == (verdict, [GapKind.FAILED_WORK])
     assert "holds" not in result.details.properties.values()
+
+
+def accepting(property_, name):
+    return {"property": property_, "object": name, "reason": "known"}
+
+
+@pytest.mark.parametrize(
+    ("names", "verdict"),
+    [(["deployment/web"], "violated"), (["deployment/web", "deployment/cart"], "holds"), (["pdb/all"], "holds")],
+)
+def test_one_workload_accepts_nothing_for_the_others_of_its_budget(check, names, verdict):
+    shared = budget("all", minAvailable=2)
+    shared["spec"]["selector"] = {}
+    objects = [b.workload(name, 1, strategy={"type": "Recreate"}) for name in ("web", "cart")]
+    assert check([*objects, shared], "rollout", accept=[accepting("budget_kept", name) for name in names]).verdict == verdict
+
+
+@pytest.mark.parametrize(("replicas", "further", "verdict"), [(1, [], "unknown"), (1, ["left_out"], "holds"), (3, [], "holds")])
+def test_an_event_is_not_checked_for_an_accepted_workload_that_never_runs(check, replicas, further, verdict):
+    value = b.workload("web", replicas, cpu=6) if replicas == 1 else b.workload("web", replicas, pod=b.apart("web"))
+    entries = [accepting(name, "deployment/web") for name in ("pods_placed", *further)]
+    assert check([value], accept=entries, node_size="cpu=4,memory=8Gi").verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("name", "verdict"), [("unmodelled", "violated"), ("withdrawn", "violated"), ("typo", "violated"), ("claims_kept", "holds")]
+)
+def test_the_acceptance_of_a_warning_excuses_no_fact(name, verdict):
+    accepted = [Acceptance(name, "known", kind="Deployment", name="web")]
+    result = decide([web()], [web(pod=MOUNTS_CLAIM), claim()], accepted=accepted)
+    assert result.verdict == verdict, result.message
