@@ -26,11 +26,10 @@ from kubeproof.conformance.outages.objections import Objection
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import SIMULATED_MAX_S, simulate
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.results.details.failover import TWO_LEADERS, Concern, TwoLeaders
+from kubeproof.conformance.run.results.details.failover import ROLLOUT_COMPLETES, TWO_LEADERS, Concern, TwoLeaders
 from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.systems.election.failover_time import Timing, compute_longest_work
 
-ROLLOUT_COMPLETES = "rollout-completes"
 DEADLOCK = "a new pod is ready only as leader, and the Deployment keeps the old leader until a new pod is ready"
 
 

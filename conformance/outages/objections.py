@@ -10,7 +10,7 @@ from kubeproof.conformance.outages.bounds.outages import OutageBound
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.records import ENDPOINT
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.run.results.details.failover import Excess
@@ -44,11 +44,18 @@ class Objection(NamedTuple):
 
     def is_accepted(self, spec: ClusterSpec, failure: Failure) -> bool:
         """Whether the key `accept` covers it."""
-        return failure.name in spec.accepted and self.is_excusable()
+        return self.find_entry(spec, failure) is not None
+
+    def find_entry(self, spec: ClusterSpec, failure: Failure) -> str | None:
+        """Return the entry of `accept` that covers it. One without a property covers only the limits of its row."""
+        entries = [name_entry(self.property, failure.name)]
+        if self.property in spec.limits:
+            entries.append(failure.name)
+        return next((entry for entry in entries if entry in spec.accepted and self.is_excusable()), None)
 
     def classify(self, spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Objection:
         """Return it with the id of its hazard, if it is one."""
-        if not self.is_excusable() or failure.name in spec.accepted:
+        if not self.is_excusable() or self.is_accepted(spec, failure):
             return self
         return self._replace(hazard=name_hazard(spec, failure, self.property, [outages[name] for name in self.outages]))
 

@@ -55,13 +55,7 @@ from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.outages.inputs.workloads import Loss
-from kubeproof.conformance.outages.leadership import (
-    ROLLOUT_COMPLETES,
-    check_overlaps,
-    check_rollouts,
-    list_blocked_rollouts,
-    list_rollouts,
-)
+from kubeproof.conformance.outages.leadership import check_overlaps, check_rollouts, list_blocked_rollouts, list_rollouts
 from kubeproof.conformance.outages.objections import Objection, object_to_untimed_address
 from kubeproof.conformance.outages.observing import choose_goal, is_simulated, observe
 from kubeproof.conformance.outages.simulation.plane import Goal
@@ -79,6 +73,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.process.collector import throttle_collector
 from kubeproof.conformance.run.results.decision import Account, Decision, decide, report_gap
 from kubeproof.conformance.run.results.details.failover import (
+    ROLLOUT_COMPLETES,
     STEPS_ACCEPTED,
     FailoverDetails,
     MissingPods,
@@ -290,10 +285,14 @@ class Checker:
             account.findings += [accept(finding, failure.name, spec.accepted[failure.name]) for finding in borne]
         objections = [objection.classify(spec, failure, outages) for objection in objections]
         objections.sort(key=lambda objection: (bool(objection.hazard), objection.gap is not None))
+        reasons = [finding.excuse.effect for finding in account.findings if finding.excuse]
         for objection in objections:
-            if objection.hazard or objection.is_accepted(spec, failure):
-                finding = Finding[str, object](objection.property, objection.state_cause())
-                account.findings.append(accept(finding, objection.hazard or failure.name, spec.accepted.get(failure.name, "")))
+            finding = Finding[str, object](objection.property, objection.state_cause())
+            if entry := objection.find_entry(spec, failure):
+                reasons.append(spec.accepted[entry])
+                account.findings.append(accept(finding, failure.name, reasons[-1]))
+            elif objection.hazard:
+                account.findings.append(accept(finding, objection.hazard))
             else:
                 account.extend(objection.make_account())
         decision = decide(account)
@@ -329,7 +328,7 @@ class Checker:
             untried=[name_failure(OUTAGES, kind) for kind in spec.list_untried()],
             main_assumption=state_main_assumption(spec, failure),
             input_scope=[*spec.scope],
-            accepted=spec.accepted.get(failure.name) if any(finding.excuse for finding in account.findings) else None,
+            accepted=next(iter(reasons), None),
         )
         if details.forces_election:
             details.concerns.append(describe_disruption(spec))

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
 from kubeproof.conformance.run.results.details.failover import Concern, FailoverDetails
 from kubeproof.conformance.run.results.result import Result
 
@@ -14,7 +14,10 @@ def warn_of_unneeded(results: Sequence[Result], spec: ClusterSpec) -> None:
     rows = [result.get_details(FailoverDetails) for result in results]
     unsettled = [row for row, result in zip(rows, results, strict=True) if row.accepted is not None or not result]
     needed = {name for row in unsettled for name in (row.failure, *row.within)}
+    needed |= {name_entry(excess.property, row.failure) for row in rows for excess in row.excesses}
     for row in rows:
-        if row.failure in spec.accepted and row.failure not in needed:
-            sentence = f'this run has not needed the entry "{row.failure}" of `accept`'
+        for entry in spec.accepted:
+            if row.failure not in (entry, entry.partition(" on ")[2]) or entry in needed:
+                continue
+            sentence = f'this run has not needed the entry "{entry}" of `accept`'
             row.concerns.append(Concern(sentence, [], [spec.lines.locate_key("accept")], FIX))

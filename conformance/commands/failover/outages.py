@@ -176,7 +176,7 @@ def format_cell(row: FailoverDetails, names: Sequence[str]) -> str:
         parts.append(f"{times.share:.0%} fail")
     if times.pods and times.pods.most:
         parts.append(f"{'' if times.pods.certain else 'up to '}{times.pods.most} of {times.pods.replicas}")
-    if verdict and row.accepted is not None:
+    if verdict and all(excess.is_accepted for excess in row.excesses if name in excess.measures):
         parts.append("accepted")
     elif any(excess.hazard for excess in row.excesses if name in excess.measures):
         parts.append("hazard")

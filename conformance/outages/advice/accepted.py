@@ -10,12 +10,12 @@ from kubeproof.conformance.outages.inputs.spec import ClusterSpec
 
 
 def extend_accepted(spec: ClusterSpec) -> dict[str, str]:
-    """Return the accepted rows, with the losses of their processes, and with the other faults of these that are no worse."""
+    """Return the accepted rows, with those faults of their processes that are no worse."""
     accepted = dict(spec.accepted)
     rows = {failure.name: failure for failure in spec.list_failures(1)} if accepted else {}
     for failure in rows.values():
         for loss in [rows[name] for name in failure.within if name in accepted]:
-            if failure.is_process_loss or (failure.is_implied and _is_no_worse(spec, failure, loss)):
+            if (failure.is_process_loss or failure.is_implied) and _is_no_worse(spec, failure, loss):
                 accepted.setdefault(failure.name, accepted[loss.name])
     return accepted
 

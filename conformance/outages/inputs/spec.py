@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.plane import API_WRITES, SERVICE_WRITE
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, IgnoredScript, Tree
 from kubeproof.conformance.outages.inputs.records import Source
 from kubeproof.conformance.outages.inputs.workloads import Profile, Workloads
-from kubeproof.conformance.run.results.details.failover import TWO_LEADERS
+from kubeproof.conformance.run.results.details.failover import ROLLOUT_COMPLETES, STEPS_ACCEPTED, TWO_LEADERS
 from kubeproof.conformance.run.settings.configuration import reject_key
 from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -113,10 +113,21 @@ def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dic
 
 
 def read_accepted(given: Description, spec: ClusterSpec) -> dict[str, str]:
-    """Return the accepted failures with their reasons. Raises InvalidKey for a name that no row has."""
+    """Return the entries `ROW` and `PROPERTY on ROW` with their reasons. Raises InvalidKey for a name that is unknown."""
     accepted = given.accept if isinstance(given.accept, dict) else dict.fromkeys(given.accept, "")
+    properties = [*spec.limits, *[invariant.name for invariant in spec.invariants], STEPS_ACCEPTED, ROLLOUT_COMPLETES]
     for name in accepted:
         rows = [failure.name for failure in spec.list_failures(2 if " + " in name else 1)]
-        if name not in rows:
-            raise reject_key(("accept",), explain_unknown_value(name, rows))
+        if name in rows:
+            continue
+        property_, _, row = name.partition(" on ")
+        if row not in rows:
+            raise reject_key(("accept",), explain_unknown_value(row if row and property_ in properties else name, rows))
+        if property_ not in properties:
+            raise reject_key(("accept",), explain_unknown_value(property_, properties))
     return accepted
+
+
+def name_entry(property_: str, row: str) -> str:
+    """Return the entry of `accept` for one property of one row."""
+    return f"{property_} on {row}"

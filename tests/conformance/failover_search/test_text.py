@@ -36,8 +36,8 @@ def test_common_hazards_share_a_line_and_steps_have_the_nodes_of_the_user(tmp_pa
     text = draw(result)
     assert [line for line in text.splitlines() if line.startswith("HAZARD")] == [
         "HAZARD  a paused leader can break a required anti-affinity [broken_anti_affinity]",
-        "HAZARD  this is not specific to your cluster: a paused leader can cause surplus pods [more_pods]",
     ]
+    assert "scope:  this is not specific to your cluster: a paused leader can cause surplus pods [more_pods]" in text
     assert "scheduler-1 is paused until scheduler-2 takes over" in text
     verbose = draw(result, is_verbose=True)
     assert "HAZARD  a paused leader can cause surplus pods [more_pods]" in verbose

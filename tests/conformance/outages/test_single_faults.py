@@ -25,6 +25,7 @@ from tests.conformance.outages.clusters import (
     SCHEDULER,
     check,
     diagnose,
+    make_workload,
     make_zones,
     read,
     write,
@@ -200,6 +201,35 @@ def test_an_accepted_machine_covers_its_processes(tmp_path):
     assert list_problems(results) == []
     assert sum("you accept" in sentence for sentence in diagnose(results).passed) <= len(accepted)
     assert not claims_no_single_fault(results)
+
+
+def test_an_accepted_machine_covers_no_process_whose_loss_is_worse(tmp_path):
+    results = check(
+        tmp_path,
+        zones=THREE,
+        endpoint=UNCHECKED,
+        require={"api-writes": "1s"},
+        accept=["lose cp-1"],
+        failures=["machine_loss", "process_loss"],
+    )
+    verdicts = {result.details.failure: result.verdict for result in results}
+    assert (verdicts["lose cp-1"], verdicts[SERVER_LOSS]) == ("holds", "violated")
+
+
+@pytest.mark.parametrize(
+    ("accepted", "verdict"),
+    [
+        (["lose worker-1"], "violated"),
+        (["lose worker-1", "all on lose worker-1"], "holds"),
+        (["api-writes on lose worker-1", "all on lose worker-1"], "unknown"),
+        (["pods-replaced on lose worker-1", "all on lose worker-1"], "holds"),
+    ],
+)
+def test_an_accepted_outage_hides_no_other_property_of_its_row(tmp_path, accepted, verdict):
+    keys = {"failures": ["node_loss"], "require": {"pods-replaced": "1s"}, "zones": make_zones(3)}
+    always = {"all": 'objects("deployments").all(d, d.status.readyReplicas >= 2)'}
+    [result] = check(tmp_path, [make_workload()], always=always, accept=accepted, **keys)
+    assert result.verdict == verdict, result.message
 
 
 @pytest.mark.parametrize(("endpoint", "accepted"), [(TCP, "lose cp-1"), (UNCHECKED, "lose worker-1"), (UNCHECKED, SERVER_LOSS)])
