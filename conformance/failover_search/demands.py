@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from kubeproof.conformance.failover_search.hazards import OF_ANY_CLUSTER, demand_hazard, list_hazards
+from kubeproof.conformance.failover_search.hazards import OF_ANY_CLUSTER, demand_hazard, list_capacity_gaps, list_hazards
 from kubeproof.conformance.failover_search.planning import SearchPlan
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.running import SearchResult
@@ -30,6 +30,7 @@ def account_for_hazards(
     looked_for = {hazard.id for searched in done for hazard in searched.details.observable or ()}
     looked_for.update(hazard for searched in done for hazard in searched.scenario.forbid)
     possible = _list_possible(cluster, plan, done, stated)
+    account.gaps += list_capacity_gaps(forbidden, cluster)
     for hazard in forbidden:
         for text in plan.hiding.get(hazard, ()):
             reason = f"not modelled: {text}; so no search of these files can rule out the forbidden hazard {hazard}"

@@ -4,15 +4,19 @@ A forbidden hazard of the first kind passes, like a guard for a kind that the re
 kind is an unmet demand.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable, Iterator
 
+from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.failover_model.setup.given import EVICTION, SCALING
+from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import find_pod_template
 from kubeproof.conformance.systems.kubernetes.workload_reduction.omissions import PINNED_POD
 from kubeproof.conformance.systems.kubernetes.workload_reduction.owners import JOBS, UserWorkload, get_job_spec
 
 OF_DELETED_OWNERS = {"deleted_orphan": "orphan-deletion", "remaining_dependent": "foreground-deletion"}
 """Any workload has these hazards once it is deleted, which happens only to these built-in ones."""
+OVERCOMMITTED = "overcommitted_node"
 OF_ANY_CLUSTER = ("more_pods", "two_leaders", "outage", "lost_write", *OF_DELETED_OWNERS)
 NEEDED_FAULTS = {"outage": "machine_loss", "lost_write": "restore", "duplicate_pod": "restore", "stranded_pod": "node_loss"}
 NEEDED_ACTIVITIES = {"exceeded_budget": EVICTION, "deleted_claim": SCALING, "missing_pod": SCALING}
@@ -25,7 +29,7 @@ def list_hazards(owner: UserWorkload) -> set[str]:
     omitted = {name for omission in owner.list_omissions(is_detailed=False) for name in omission.hides}
     is_possible = {
         "more_pods": True,
-        "overcommitted_node": "overcommitted_node" in omitted or owner.can_fill_node(),
+        OVERCOMMITTED: OVERCOMMITTED in omitted or owner.can_fill_node(),
         "broken_anti_affinity": "broken_anti_affinity" in omitted or bool(owner.placement.apart),
         "exceeded_budget": "exceeded_budget" in omitted or owner.allowed_evictions > 0,
         PINNED_POD: PINNED_POD in omitted,
@@ -55,3 +59,14 @@ def demand_hazard(hazard: str, owners: Iterable[UserWorkload]) -> Demand:
     elif hazard in NEEDED_FAULTS and (having or hazard in OF_ANY_CLUSTER):
         fix = f"add the fault that causes it, with --set fault={NEEDED_FAULTS[hazard]}"
     return Demand(DemandKind.HAZARD, hazard, problem, fix)
+
+
+def list_capacity_gaps(forbidden: Collection[str], cluster: ClusterFiles) -> Iterator[Gap]:
+    """Yield a gap if `overcommitted_node` is forbidden for pods that request resources, and no node can be full."""
+    if OVERCOMMITTED not in forbidden or not cluster.has_ample_nodes:
+        return
+    pods = [template["spec"] for template in map(find_pod_template, cluster.objects) if template]
+    containers = [container for pod in pods for container in (*pod.get("initContainers", ()), *pod["containers"])]
+    if any(each.get("resources") for each in (*pods, *containers)):
+        reason = f"{OVERCOMMITTED} was not checked, as your files give no capacity; add your Nodes, or the key `node-size`"
+        yield Gap(GapKind.UNREAD, reason, (OVERCOMMITTED,))

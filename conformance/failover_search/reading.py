@@ -67,6 +67,8 @@ class ClusterFiles:
     accepted: tuple[Acceptance, ...] = ()
     """What the user accepts, in annotations and in the configuration."""
     has_invented_nodes: bool = False
+    has_ample_nodes: bool = False
+    """Whether the files give no capacity, so that each node is taken to have room for all pods."""
     assumptions: list[str] = field(default_factory=list)
     operators: dict[str, Place] = field(default_factory=dict)
     """Where the timers of each operator are written."""
@@ -202,6 +204,7 @@ def _add_workloads(
     cluster.left_out = find_unaccepted(_list_left_out(inputs), cluster.accepted, "failover")
     stand_ins = {stand_in.ref for stand_in in _list_operated(inputs)}
     cluster.objects = [value for value in cluster.objects if make_ref(value) not in stand_ins]
+    cluster.has_ample_nodes = (uses_machines or inputs.has_invented_nodes) and not given.node_size
     if inputs.has_invented_nodes and not uses_machines:
         cluster.has_invented_nodes = True
         cluster.assumptions.append(inputs.assumptions[0])

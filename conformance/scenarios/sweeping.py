@@ -171,6 +171,7 @@ def _make_account(
         problem = f"the selected moments of this schedule have no fault {name_failure(ENGINE, kind)}"
         account.demands.append(Demand(DemandKind.VALUE, kind, problem, "select other `moments`, or omit this fault"))
     account.used.update(Demand(DemandKind.VALUE, kind) for group in tally.outcomes.values() for kind in group.faults)
+    account.extend(_account_for_stories(plans, tally))
     if fitted:
         account.gaps += _list_slow_writes(tally, fitted.write_limits)
         account.extend(fitted.account)
@@ -178,6 +179,19 @@ def _make_account(
             stuck = [each for each in account.findings if each.property == CONVERGENCE]
             account.findings = [each for each in account.findings if each not in stuck]
             account.gaps += [Gap(GapKind.UNSETTLED, f"in this imitation, {each.message}") for each in stuck]
+    return account
+
+
+def _account_for_stories(plans: Sequence[Plan], tally: Tally) -> Account:
+    """Demand that each story changes something in some branch, since one that does so vouches for no other."""
+    account = Account()
+    changing = {likeness.story for likeness in tally.outcomes if not likeness.is_unchanged}
+    for story in dict.fromkeys(story for plan in plans if plan.given and STORY in plan.faults for story in plan.given.stories):
+        problem = f'the story "{story}" has changed nothing in any branch'
+        demand = Demand(DemandKind.VALUE, f"story {story}", problem, "let it last longer or hit another process, or remove it")
+        account.demands.append(demand)
+        if story in changing:
+            account.used.add(demand)
     return account
 
 

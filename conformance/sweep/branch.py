@@ -25,7 +25,7 @@ from kubeproof.conformance.sweep.plan import Plan
 from kubeproof.conformance.sweep.playing import POLL_MS, Player
 from kubeproof.conformance.sweep.work import Work
 from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
-from kubeproof.conformance.systems.kubernetes.objects.fields import at, has, name
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, has, name
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS as CONTROLLED
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.simulation import blame
@@ -164,6 +164,9 @@ class Branch:
             self._hazards.conclude()
             self._invariants.check_state(is_converged=True)
             account.checked += [invariant.name for invariant in self._invariants.all]
+        if hazard := next((finding.property for finding in findings if finding.excuse), None):
+            account.outside[CONVERGENCE] = f"the hazard {hazard} keeps the work from finishing"
+            account.unfollowed.append(CONVERGENCE)
         own = self._invariants.findings.values()
         account.findings = [*own, *map(_omit_line, account.findings), *self._hazards.findings.values(), *findings]
         if fault and self.player and self.player.missed:
@@ -254,8 +257,9 @@ class Branch:
         if self.plan.given and self._run_until(lambda: is_stuck() or is_over(), WORK_MS) and not is_stuck():
             return
         reason = self._explain_activity() or "it was late even before the workload"
-        sets = self.checked.safety.history.objects.all("statefulsets")
-        if self._is_at_rest() and not self._is_work_finished() and any(map(_waits_for_resync, sets)):
+        work = self._work
+        lacks_pods = isinstance(work, Work) and work.explain_unfinished() and not work.explain_unfinished(_waits_for_resync)
+        if self._is_at_rest() and lacks_pods:
             yield make_hazard("missing_pod", reason)
         else:
             yield Finding(CONVERGENCE, f"the cluster does not come to rest: {reason}")
@@ -283,15 +287,19 @@ class Branch:
         self._run_until(lambda: self.checked.is_violated or is_down() or is_over(), within_ms)
         if self.checked.is_violated or not (reason := explain()):
             return
-        message = f"{reason}, {(self.world.now_ms - begun_ms) // 1000} s after the last step"
-        if is_down():
+        when = f"{(self.world.now_ms - begun_ms) // 1000} s after the last step"
+        if is_down() and player.hits_api():
             yield make_hazard("outage", f"etcd commits no write for {OUTAGE_MS // 1000} s, and the faults are permanent")
-        elif work.absent_nodes and reason == work.explain_unfinished():
-            yield make_hazard("stranded_pod", message)
-        elif player.has_useless_server():
-            yield make_hazard(STUCK_CLIENTS, message)
-        else:
-            yield Finding(CONVERGENCE, f"the cluster does not recover: {message}")
+            return
+        if stranded := work.explain_unfinished(lambda workload: not work.is_stranded(workload)):
+            yield make_hazard("stranded_pod", f"{stranded}, {when}")
+            reason = (
+                self._explain_requests() or work.explain_unfinished(work.is_stranded) or self._explain_leaders(begun_ms + REST_MS)
+            )
+        if reason and player.has_useless_server():
+            yield make_hazard(STUCK_CLIENTS, f"{reason}, {when}")
+        elif reason:
+            yield Finding(CONVERGENCE, f"the cluster does not recover: {reason}, {when}")
 
     def _run_until(self, condition: Callable[[], object], within_ms: int = QUIET_WITHIN_MS) -> bool:
         end_ms = self.world.now_ms + within_ms
@@ -408,7 +416,7 @@ class Branch:
         return led >= {*ELECTED} and any(member.is_leader and member.name in working for member in cluster.etcd)
 
 
-def _waits_for_resync(stateful_set: dict[str, object]) -> bool:
+def _waits_for_resync(stateful_set: Object) -> bool:
     """Whether a StatefulSet lacks a pod object, and deletes the claims of the pods that it removes."""
     deletes_claims = at(stateful_set, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") == "Delete"
     return bool(deletes_claims and (at(stateful_set, "status", "replicas") or 0) < at(stateful_set, "spec", "replicas"))

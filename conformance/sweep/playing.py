@@ -80,6 +80,11 @@ class Player:
         hit = [each for each in self.active if each.step.verb in (*ENDING, "isolate", "pause")]
         return {victim.machine.name for each in hit for victim in each.victims if victim in self._cluster.kubelets}
 
+    def hits_api(self) -> bool:
+        """Whether a step hits something on the way of a write. A kubelet, a controller manager or a scheduler is not."""
+        clients = (*self._cluster.kubelets, *self._cluster.components)
+        return any(victim not in clients for each in self.active for victim in each.victims)
+
     def has_useless_server(self) -> bool:
         """Whether a server runs, and does not serve: a step hits it without ending it, or it has lost its member of etcd."""
         servers = (*self._cluster.etcd, *self._cluster.servers)

@@ -137,26 +137,34 @@ class Work:
         pods = list_own_pods(self._history.objects, workload) if workload else []
         return [pod for pod in pods if fields.node_of(pod) and fields.is_active(pod)]
 
-    def explain_unfinished(self) -> str:
-        """Return what the controllers still have to do, or nothing."""
-        return next(self._list_remaining(self._history.objects), "")
+    def explain_unfinished(self, is_excused: Callable[[Object], bool] = lambda _: False) -> str:
+        """Return what the controllers still have to do, or nothing. The workloads that a hazard keeps waiting are omitted."""
+        return next((text for workload, text in self._list_remaining(self._history.objects) if not is_excused(workload)), "")
 
-    def _list_remaining(self, objects: Objects) -> Iterator[str]:
+    def is_stranded(self, workload: Object) -> bool:
+        """Whether a pod of a workload is still on a lost node, or fits none of the remaining ones."""
+        for pod in list_own_pods(self._history.objects, workload) if self.absent_nodes else ():
+            is_unschedulable = fields.condition(pod, "PodScheduled").get("status") == "False"
+            if not fields.has_ended(pod) and (is_unschedulable or fields.node_of(pod) in self.absent_nodes):
+                return True
+        return False
+
+    def _list_remaining(self, objects: Objects) -> Iterator[tuple[Object, str]]:
         for kind in (*SCALED, "daemonsets"):
             for workload in objects.all(kind):
                 if not fields.controller(workload):
-                    yield from self._compare_pods(objects, workload)
+                    yield from ((workload, text) for text in self._compare_pods(objects, workload))
         for job in objects.all("jobs"):
             if not has_finished(job):
-                yield f"{make_ref(job)} has not finished"
+                yield job, f"{make_ref(job)} has not finished"
         for cron_job in objects.all("cronjobs"):
             last = at(cron_job, "status", "lastScheduleTime")
             deadline_s = cron_job["spec"].get("startingDeadlineSeconds")
             is_missed = deadline_s is not None and self.client.machine.now > self._last_due_s + deadline_s
             if not (is_missed or (last and fields.parse_epoch_seconds(last) >= self._last_due_s)):
-                yield f"{make_ref(cron_job)} has not started its Job"
+                yield cron_job, f"{make_ref(cron_job)} has not started its Job"
             if at(cron_job, "status", "active"):
-                yield f"{make_ref(cron_job)} still lists an active Job"
+                yield cron_job, f"{make_ref(cron_job)} still lists an active Job"
 
     def _compare_pods(self, objects: Objects, workload: Object) -> Iterator[str]:
         spec = workload["spec"]

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from kubeproof.conformance.failover_search import invariants as of_invariants
 from kubeproof.conformance.failover_search import table
-from kubeproof.conformance.failover_search.hazards import demand_hazard, list_hazards, list_reachable
+from kubeproof.conformance.failover_search.hazards import demand_hazard, list_capacity_gaps, list_hazards, list_reachable
 from kubeproof.conformance.failover_search.reading import ClusterFiles
 from kubeproof.conformance.failover_search.result import Expectations, read_files
 from kubeproof.conformance.manifests.model.cluster.api import Api
@@ -75,6 +75,7 @@ def sweep_files(
     fitter = _Fitter(cluster, base, stated, wanted, limits)
     fitted = fitter.fit()
     fitted.account.extend(fitter.account_for_hazards([*scenario.forbid, *how.forbids]))
+    fitted.account.gaps += list_capacity_gaps([*scenario.forbid, *how.forbids], cluster)
     fitted.account.demands += map(demand_invariant, cluster.named)
     if keys := table.list_keys(cluster, OF_TABLE):
         fitted.account.extend(table.consult_table(cluster, keys, limits))

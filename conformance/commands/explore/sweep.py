@@ -128,7 +128,8 @@ class SweepPresenter(Presenter[ExplorationDetails]):
             return
         exception = " other than by a hazard" if self.hazards else ""
         survived = _count_branches(sum(_count(outcome) for outcome in self.sweep.outcomes if not outcome.is_unchanged))
-        yield f"in {survived} whose fault has an effect, the cluster comes to rest, and violates no checked property{exception}"
+        rests = " comes to rest, and" if all(outcome.is_finished for outcome in self.sweep.outcomes) else ""
+        yield f"in {survived} whose fault has an effect, the cluster{rests} violates no checked property{exception}"
         if THEOREM in list_checked(self.result):
             yield f"each branch is a run of the proven specification {THEOREM}"
 

@@ -4,6 +4,7 @@ import pytest
 
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.sweep.branch import Branch
 from tests import commands
 from tests.conformance.sweep_inputs.sweeping import SMALL, format_text, list_hazards, make_workload
 from tests.sampling import sample_first
@@ -63,6 +64,7 @@ def test_only_a_statefulset_keeps_its_pod_on_a_lost_node(kind, hazards, sweeper)
     zones = {"a": {"control-plane": 1, "workers": 3}}
     result = sweeper.play([{"lose": "worker-1"}], [make_workload(kind, replicas=3)], flags=flags, zones=zones)
     assert (result.verdict, list_hazards(result)) == (Verdict.HOLDS, hazards)
+    assert ("convergence" in result.details.properties) == (not hazards)
 
 
 @pytest.fixture
@@ -115,6 +117,22 @@ def test_a_story_says_that_it_has_hit_a_node_without_pods(sweeper):
     pinned = make_workload("ReplicaSet", {"nodeSelector": {"kubernetes.io/hostname": "worker-2"}}, replicas=1)
     result = sweeper.play([{"lose": "worker-1"}], [pinned], zones={"a": {"control-plane": 1, "workers": 2}})
     assert "no pod runs on worker-1; a story can hit worker-2" in format_text(result)
+
+
+@pytest.mark.usefixtures("impatient")
+def test_a_stranded_pod_hides_no_other_failure(sweeper, monkeypatch):
+    monkeypatch.setattr(Branch, "_find_eviction_ms", lambda _: 0)
+    sweeper.choose = lambda found: found[:1]
+    steps = [{"lose": "worker-1"}, {"lose": "kube-scheduler on cp-1"}]
+    result = sweeper.play(steps, [make_workload("StatefulSet", replicas=1)], **SMALL)
+    assert (result.verdict, result.property, list_hazards(result)) == (Verdict.VIOLATED, "convergence", {"stranded_pod"})
+
+
+def test_a_story_that_changes_something_vouches_for_no_other(sweeper):
+    sweeper.choose = lambda found: [*{fault.target: fault for fault in reversed(found)}.values()]
+    stories = {"idle": [{"pause": "kubelet on cp-1", "for": "10ms"}], "real": [{"restart": "kube-apiserver on cp-1"}]}
+    result = sweeper.sweep(description={"stories": stories, **SMALL})
+    assert (result.verdict, [demand.name for demand in result.unmet]) == (Verdict.UNKNOWN, ["story idle"])
 
 
 def test_a_story_that_changes_nothing_is_not_survived(sweeper):
