@@ -47,7 +47,12 @@ from kubeproof.conformance.systems.kubernetes.write_validation.accounts import D
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.write_validation.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
-from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation, format_path, format_value
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import (
+    describe_deviation,
+    format_path,
+    format_value,
+    name_fields,
+)
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.view import Key
 from kubeproof.impl.release import KNOWN, Release
@@ -389,5 +394,4 @@ def _build_violation(deviation: Deviation, files: Sources, edges: Edges) -> Trac
 def _name_variant(deviation: Deviation) -> str:
     """Return the controller, the method and the fields of a write, without the names of objects and of items in lists."""
     method = (deviation.request or deviation.reference).partition(" ")[0]
-    fields = {".".join(step for step in each.path if not step.startswith("[")) for each in deviation.differences}
-    return " ".join([deviation.controller, method, *sorted(fields)])
+    return " ".join([deviation.controller, method, *name_fields(deviation)])

@@ -55,3 +55,8 @@ def _describe(request: str) -> str:
         case _:
             target = "/".join(parts).replace("/", " ", 1)
     return f"{VERBS[method]} {target}"
+
+
+def name_fields(deviation: Deviation) -> list[str]:
+    """Return the fields in which a write differs, without the names of items in lists, so that they are the same in each run."""
+    return sorted({".".join(step for step in each.path if not step.startswith("[")) for each in deviation.differences})
