@@ -2,7 +2,7 @@
 
 A test has every write of the cluster with its request, so only the design itself can leave something unknown. A write that no
 decision explains fails its test like a violated rule of Kubernetes. So does a goal that is false when a step has converged,
-unless the design declares it as a hazard and a fault explains it. The checker is in designs/checker/.
+unless the design declares it as a hazard, and a fault that this names explains it. The checker is in designs/checker/.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -10,7 +10,7 @@ from functools import cached_property
 from pathlib import Path
 
 from kubeproof.conformance.designs.checker import wording
-from kubeproof.conformance.designs.checker.causes import make_excuse
+from kubeproof.conformance.designs.checker.causes import is_hazard, make_excuse
 from kubeproof.conformance.designs.checker.checker import DesignChecker
 from kubeproof.conformance.designs.checker.exchanges import OPERATOR_SENDER, read_call
 from kubeproof.conformance.designs.checker.mapping import normalize_resource
@@ -38,7 +38,7 @@ from kubeproof.conformance.operators.harness.record import (
     State,
     Witness,
 )
-from kubeproof.conformance.operators.hazards import CONDITIONS_BY_FAULT
+from kubeproof.conformance.operators.hazards import collect_conditions
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, is_file_name
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.campaign import DesignCoverage
@@ -118,11 +118,13 @@ class DesignOracle:
 
     def _is_explained_by_fault(self, violation: Violation, record: Record) -> bool:
         """An operator that lacks a guard also seems to act on outdated objects. So the test must have injected a fault before."""
-        faults = zip(record.test.faults, record.reached, strict=False)
-        starts = [position for fault, position in faults if CONDITIONS_BY_FAULT[fault.kind] and position is not None]
         if violation.property in self.checker.design.goals:
-            return any(start <= violation.place + 1 for start in starts)  # Its place is the last write before the rest.
-        return violation.stale_write is not None and any(start <= violation.stale_write.remark.place for start in starts)
+            latest = violation.place + 1  # Its place is the last write before the rest.
+        else:
+            latest = violation.stale_write.remark.place if violation.stale_write else violation.place
+        faults = zip(record.test.faults, record.reached, strict=False)
+        earlier = [fault for fault, start in faults if start is not None and start <= latest]
+        return is_hazard(self.checker.design, violation, collect_conditions(earlier))
 
     def _read_calls(self, record: Record) -> dict[int, Call]:
         """Return the operator's requests for the resources of the design, by the identities of their messages."""

@@ -80,7 +80,7 @@ def explore_design(
     if search.is_complete:
         account.gaps += _list_missing_samples(outcome)
 
-    found = sorted(outcome.found, key=lambda each: (not _fails(each, scenario, how.forbids), each.needs_fault))
+    found = sorted(outcome.found, key=lambda each: (not _fails(each, how.forbids), each.needs_fault))
     saved = [_save(name, scenario, model, each) for each in found]
     violations = [_describe(scenario, model, each, run, how.forbids) for each, run in zip(found, saved, strict=True)]
     for violation in violations:
@@ -119,8 +119,8 @@ def _list_missing_samples(outcome: Outcome) -> Iterator[Gap]:
             yield Gap(GapKind.UNREAD, f"no user could {intent}: {advice}; the API server says: {message}")
 
 
-def _fails(found: Found, scenario: DesignScenario, forbids: Collection[str]) -> bool:
-    return found.property not in scenario.checker.design.hazards or not found.needs_fault or found.property in forbids
+def _fails(found: Found, forbids: Collection[str]) -> bool:
+    return not found.is_hazard or found.property in forbids
 
 
 def _get_sentence(model: Model, id_: str) -> str:
@@ -129,8 +129,7 @@ def _get_sentence(model: Model, id_: str) -> str:
 
 def _save(name: str, scenario: DesignScenario, model: Model, found: Found) -> ExplorationDetails:
     """Write the Run. That of a hazard forbids it, so that a replay looks for it."""
-    is_hazard = found.needs_fault and found.property in scenario.checker.design.hazards
-    scenario = structs.replace(scenario, property=found.property, forbid=[found.property] if is_hazard else [])
+    scenario = structs.replace(scenario, property=found.property, forbid=[found.property] if found.is_hazard else [])
     path = Counterexample(found.property, _get_sentence(model, found.property), found.way, [], is_safety=True)
     return save_counterexample(name, scenario, model, path)
 
@@ -140,16 +139,18 @@ def _describe(
 ) -> DesignViolation:
     assert saved.violation
     hazard = scenario.checker.design.hazards.get(found.property)
-    is_hazard = hazard is not None and found.needs_fault
+    cause = found.violation.cause
+    if hazard and found.needs_fault:
+        cause = hazard.cause if found.is_hazard else hazard.describe_limits()
     return DesignViolation(
         found.property,
         _get_sentence(model, found.property),
         needs_fault=found.needs_fault,
-        is_hazard=is_hazard,
-        fails=_fails(found, scenario, forbids),
+        is_hazard=found.is_hazard,
+        fails=_fails(found, forbids),
         effect=found.violation.sentence,
-        cause=hazard.cause if hazard and is_hazard else found.violation.cause,
-        advice=hazard.advice if hazard and is_hazard else found.violation.advice,
+        cause=cause,
+        advice=hazard.advice if hazard and found.is_hazard else found.violation.advice,
         place=found.violation.declaration,
         sentences=[*(saved.violation.sentences or ())],
         run=str(saved.counterexample),

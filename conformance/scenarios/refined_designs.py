@@ -70,7 +70,7 @@ class RefinedDesign(NamedTuple):
         tally, departures = check_executions(self.checker, model.system, limits)
         counts = RefinementCounts(tally.accepted + tally.rejected, tally.rejected, wording.count_steps(self.checker, tally))
         account.details.refines = (account.details.refines or {}) | {self.file: counts}
-        departures.sort(key=lambda departure: departure.needs_fault)
+        departures.sort(key=lambda departure: (departure.is_hazard, departure.needs_fault))
         for departure in departures:
             self._report(account, departure, self._save(departure, name, scenario, model, limits))
         if not tally.rejected and tally.accepted:
@@ -90,7 +90,7 @@ class RefinedDesign(NamedTuple):
         return design.properties | (design.goals if tally.has_rested else {})
 
     def _save(self, departure: Departure, name: str, scenario: Scenario, model: Model, limits: Limits) -> ExplorationDetails:
-        violation, position, _ = departure
+        violation, position, *_ = departure
         sentence = self.claims.get(violation.property, f"A decision of {self.file} explains each write of its controller.")
         elsewhere = Property(violation.property, sentence, lambda state: state[:2] != position[:2])
         _, way = shortest(replace(model, always=(elsewhere,), sometimes=(), observable=()), limits)
@@ -105,8 +105,8 @@ class RefinedDesign(NamedTuple):
         explored = saved.violation
         assert explored
         assert saved.counterexample
-        hazard = self.checker.design.hazards.get(id_) if departure.needs_fault else None
-        if hazard and id_ not in self.forbidden:
+        hazard = self.checker.design.hazards.get(id_)
+        if hazard and departure.is_hazard and id_ not in self.forbidden:
             sentence = f'"{explored.sentence.removesuffix(".")}" is false after a fault: {hazard.cause}'
             prevention = f"following the advice of the design: {hazard.advice}"
             reached = ExploredHazard(
@@ -117,7 +117,9 @@ class RefinedDesign(NamedTuple):
             return
         place = violation.declaration
         conflict = f"{violation.sentence}: {violation.cause.removesuffix('.')} ({place.file}:{place.line})"
-        if id_ != FOLLOWS:
+        if hazard and departure.needs_fault and not departure.is_hazard:
+            conflict += f"; {hazard.describe_limits()}"
+        elif id_ != FOLLOWS:
             conflict += "; this needs a fault" if departure.needs_fault else "; no fault explains this"
         if not account.findings:
             explored.summary.conflict = conflict

@@ -84,6 +84,7 @@ def attached_only_for_a_pod(attachment: Attachment):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The controller reads the node before it deletes the VolumeAttachment, and that request has no precondition.",
     advice="Expect a pod that returns to its node immediately to wait for a second attachment.",
 )
@@ -100,8 +101,9 @@ def pod_gets_its_volume(pod: Pod):
 
 
 @design.hazard(
-    cause="A controller that starts takes a volume for mounted until the Node changes, unless that lists it as attached.",
-    advice="If a volume stays attached after a failover, change the Node, for example by an annotation.",
+    when=["restart", "stale-cache"],
+    cause="After a restart or a timeout, a volume that the Node does not list as attached counts as mounted until that changes.",
+    advice="If an unused volume stays attached, change the Node, for example by an annotation.",
 )
 @design.goal(proven=False)
 def unused_volume_is_detached(attachment: Attachment):

@@ -51,6 +51,7 @@ def scaled_within_some_range(old: Target, new: Target):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="After a conflict, the controller writes its number again without deciding anew.",
     advice="Delete the HPA before you scale its target to zero, and check the replicas afterwards.",
 )

@@ -62,6 +62,7 @@ def job_was_once_wanted(job: Job):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The controller decides from its cache of CronJobs, and the creation of a Job has no precondition.",
     advice="After you have suspended a CronJob, look for a Job that it has started meanwhile.",
 )
@@ -72,6 +73,7 @@ def suspended_cron_job_starts_nothing(job: Job):
 
 
 @design.hazard(
+    when=["stale-cache", "restart"],
     cause="The controller deletes a Job by its name, without a UID, so the request can hit the next Job of that name.",
     advice="Give each Job that you start yourself a new name.",
 )

@@ -52,6 +52,7 @@ def expired_job_had_a_ttl(job: Job):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The deletion has only the UID of the Job as its precondition, so it ignores a change since the controller's read.",
     advice="Remove or extend ttlSecondsAfterFinished well before it is over.",
 )

@@ -68,6 +68,7 @@ def waiting_pod_does_not_fail(old: Pod, new: Pod):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The collector deletes a pod by its name, without a UID, so the request can hit the next pod of that name.",
     advice="Leave the pods of a deleted node to the collector, and do not also delete them by force.",
 )

@@ -92,6 +92,7 @@ def only_aggregated_name_is_written(old: Role, new: Role):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The controller applies the rules without a resourceVersion, so its write also hits a role that has changed since.",
     advice="Remove the bindings of the role first. After you have removed its aggregationRule, check its rules again.",
 )
@@ -102,6 +103,7 @@ def plain_role_keeps_its_rules(old: Role, new: Role):
 
 
 @design.hazard(
+    when=["stale-cache"],
     cause="The controller applies the rules without a UID, and an apply creates what is missing.",
     advice="Run kube-controller-manager with --use-service-account-credentials, so that this controller may not create roles.",
 )

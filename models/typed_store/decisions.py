@@ -281,12 +281,29 @@ class Property:
         return find_premise(self.condition) if self.trigger is None else TRUE
 
 
-class Hazard(NamedTuple):
-    """The declaration that a fault, such as a lagging cache or a late write, can make a property or goal false."""
+class FaultClass(StrEnum):
+    """The faults that a hazard can need. The `hazards` of an operator's plan have the same names."""
 
+    STALE_CACHE = "stale-cache"
+    """A write rests on something that is no longer true, since a cache lags or the request arrives late."""
+    RESTART = "restart"
+    """A process ends, and the next leader starts without its memory."""
+    ERROR = "error"
+    """A request fails."""
+
+
+class Hazard(NamedTuple):
+    """The declaration that a property or goal can become false `when` a run has a fault of one of these classes."""
+
+    when: frozenset[FaultClass]
     cause: str
     advice: str
     origin: Origin
+
+    def describe_limits(self) -> str:
+        """Return why a run that has only other faults fails."""
+        named = " or ".join(f'"{each}"' for each in sorted(self.when))
+        return f"it is declared as a hazard only `when` a run has the fault {named}, which does not explain this one"
 
 
 def find_premise(condition: Formula) -> Formula:

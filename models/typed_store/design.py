@@ -12,6 +12,7 @@ from kubeproof.models.typed_store.decisions import (
     Actor,
     Decision,
     Ending,
+    FaultClass,
     Handler,
     Hazard,
     Origin,
@@ -270,14 +271,20 @@ class Design:
         """
         return self._declare_rule(Verb.DELETE, by, function)
 
-    def hazard(self, function: object = None, /, *, cause: str = "", advice: str = "") -> Callable[[Property], Property]:
+    def hazard(
+        self, function: object = None, /, *, when: Collection[str] = (FaultClass.STALE_CACHE,), cause: str = "", advice: str = ""
+    ) -> Callable[[Property], Property]:
         """Declare that a fault is known to break the property or goal below (decorator), with the `cause` and an `advice`.
 
-        A violation that needs a fault, such as a lagging cache or a late write, is then reported without failing the result.
+        `when` has some of "stale-cache", which includes a late write, "restart" and "error". A violation that needs such a fault
+        is reported without failing the result. One that needs another fault, or none, still fails.
         """
         if function is not None or not all(isinstance(text, str) and text.strip() for text in (cause, advice)):
             raise LanguageError('hazard: expected two texts, as in @design.hazard(cause="its cache lags", advice="wait")')
-        return partial(self._declare_hazard, Hazard(cause, advice, find_origin()))
+        classes = frozenset(map(FaultClass, read_words(when, tuple(FaultClass), "hazard: when")))
+        if not classes:
+            raise LanguageError(f"hazard: when: expected at least one of {', '.join(FaultClass)}")
+        return partial(self._declare_hazard, Hazard(classes, cause, advice, find_origin()))
 
     def _declare_hazard(self, hazard: Hazard, claim: Property) -> Property:
         if claim not in (*self.properties.values(), *self.goals.values()):

@@ -1,30 +1,48 @@
-"""A design without its faults, which decides whether a violation is only a hazard.
+"""A design without some of its faults, which decides whether a violation is only a hazard.
 
 Each fault of the store has the same effect: a write rests on something that is no longer true when it is applied, because a cache
 lags, a request is late, or a former leader goes on. So a run without a fault is one whose decisions are *prompt*: all that they
 have read, and the responses to their earlier writes, are still current at each write.
+
+An error has a further effect only where a controller does not retry. A restart only cuts a decision short, and always stays.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from kubeproof.models.logic.formulas import conjunction
 from kubeproof.models.typed_store.convergence.roles import can_remove, list_writes
-from kubeproof.models.typed_store.decisions import Decision, Ending, Freshness, Miss, Operation, Origin, Read, Step, Write
+from kubeproof.models.typed_store.decisions import (
+    Decision,
+    Ending,
+    FaultClass,
+    Freshness,
+    Miss,
+    Operation,
+    Origin,
+    Read,
+    Step,
+    Write,
+)
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.terms import Attribute, Same, Version
 
 
-def remove_faults(outline: Outline) -> Outline:
-    """Return a design that has each run of another one in which no cache lags, and no request is late or fails."""
-    return Outline(outline.kinds, [*map(_make_prompt, outline.decisions)], outline.properties, outline.goals, outline.watches)
+def remove_faults(outline: Outline, classes: Collection[FaultClass] = tuple(FaultClass)) -> Outline:
+    """Return a design that has each run of another one without a fault of these classes."""
+    decisions = [*outline.decisions]
+    if FaultClass.STALE_CACHE in classes:
+        decisions = [*map(_make_prompt, decisions)]
+    if FaultClass.ERROR in classes:
+        decisions = [replace(each, no_retry_after=each.no_retry_after - {Ending.ERROR}) for each in decisions]
+    return Outline(outline.kinds, decisions, outline.properties, outline.goals, outline.watches)
 
 
 def _make_prompt(decision: Decision) -> Decision:
     operations: list[Operation] = []
     for step in decision.list_steps():
         operations += [*list_rereads(step), *map(_make_atomic, step.recent), step.write]
-    return replace(decision, operations=tuple(operations), no_retry_after=decision.no_retry_after & {Ending.SUCCESS})
+    return replace(decision, operations=tuple(operations), no_retry_after=decision.no_retry_after - {Ending.CONFLICT})
 
 
 def _make_atomic(operation: Operation) -> Operation:

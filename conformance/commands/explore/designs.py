@@ -19,7 +19,10 @@ from kubeproof.conformance.systems.kubernetes.in_process.driver import QUIESCENT
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
 
 DESCRIBE_WRITE = "describe this write in the design, and prove that again; a proof that omits it says nothing about Kubernetes"
-DECLARE_HAZARD = "if Kubernetes is known not to guarantee this, declare it with `@design.hazard(cause=..., advice=...)`"
+DECLARE_HAZARD = (
+    "if Kubernetes is known not to guarantee this, declare it with `@design.hazard(when=[...], cause=..., advice=...)`, and name"
+    ' the fault of these steps: "stale-cache" for a lagging watch or a held write, "restart" or "error"'
+)
 WITHOUT_FAULT = (
     "if no real client takes one of these steps, replace that `users=` with a `@design.user`; if Kubernetes promises less,"
     " weaken the property; otherwise confirm the steps on a cluster"

@@ -29,7 +29,7 @@ VACUITY = {
 """The headlines of results that have a proof, by `ProofDetails.vacuity`."""
 HAZARDS = {
     "needs_fault": "{cause}; it is proven that this takes a fault",
-    "without_fault": "it is declared as a hazard, but this run has no fault: each read is current, and no request is late",
+    "without_fault": "it is declared as a hazard, but this run has none of the faults that its `when` names",
     "unsettled": "{cause}; whether this takes a fault is not decided",
 }
 """What a counterexample says about the declaration of a hazard, by `DesignHazard.outcome`."""

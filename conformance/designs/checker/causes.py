@@ -1,13 +1,26 @@
-"""Ties the breach of a property to the stale write that has caused it. Only such a cause excuses a hazard."""
+"""Ties the breach of a property to the fault that has caused it. Only a cause that a hazard names excuses it."""
+
+from collections.abc import Iterable
 
 from kubeproof.conformance.designs.checker.past import Past
 from kubeproof.conformance.designs.checker.properties import PropertyMonitor
 from kubeproof.conformance.designs.checker.run import RealVersion
 from kubeproof.conformance.designs.checker.search import Bindings
-from kubeproof.conformance.designs.checker.tally import StaleWrite
+from kubeproof.conformance.designs.checker.tally import StaleWrite, Violation
 from kubeproof.conformance.run.results.findings import ALL_RELEASES, Excuse
-from kubeproof.models.typed_store.decisions import Property
+from kubeproof.models.typed_store import Design
+from kubeproof.models.typed_store.decisions import FaultClass, Property
 from kubeproof.models.typed_store.terms import Attribute, walk
+
+
+def is_hazard(design: Design, violation: Violation, faults: Iterable[str]) -> bool:
+    """Return whether the design declares a violation for the classes of the `faults` that have preceded it."""
+    hazard = design.hazards.get(violation.property)
+    named = {*hazard.when.intersection(faults)} if hazard else set()
+    # Only a goal can be missed through a stale cache without a write on outdated knowledge.
+    if violation.stale_write is None and violation.property not in design.goals:
+        named.discard(FaultClass.STALE_CACHE)
+    return bool(named)
 
 
 def make_excuse(hazard: str, cause: str) -> Excuse[object]:

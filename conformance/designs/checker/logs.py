@@ -45,7 +45,7 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import make_controllers
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
-from kubeproof.models.typed_store.decisions import Hazard
+from kubeproof.models.typed_store.decisions import FaultClass, Hazard
 
 COMPLETE = "assumed: the logs have every write of these objects, wherever they do not contradict that"
 
@@ -164,6 +164,8 @@ def _apply_hazard(
     """Return a finding with what the design declares about its property, if the run has the fault that this takes."""
     if hazard is None:
         return finding
+    if FaultClass.STALE_CACHE not in hazard.when:  # A log shows no other fault as the cause of a write.
+        return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {hazard.describe_limits()}")
     if violation.stale_write is None:
         reason = f"it is declared as a hazard, but no lagging cache or late request of up to {lag_max_s:g} s explains this"
         return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {reason}")

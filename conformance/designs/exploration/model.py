@@ -32,14 +32,11 @@ def build_model(
 
 
 def make_model(system: DesignedSystem) -> Model:
-    """Return the model of a system. A declared hazard is an invariant without a fault, and observable with one."""
+    """Return the model of a system. A declared hazard is observable after a fault that it names, and else an invariant."""
     design = system.checker.design
     sentences = {FOLLOWS: f"A decision of the design {design.name} allows each write of {system.actor}."}
     sentences |= {name: claim.sentence or f"{name} holds." for name, claim in (design.properties | design.goals).items()}
-    always = [
-        Property(name, sentence, partial(_holds_without_fault if name in design.hazards else holds, system, name))
-        for name, sentence in sentences.items()
-    ]
+    always = [Property(name, sentence, partial(_holds_or_is_excused, system, name)) for name, sentence in sentences.items()]
     # A step that never ends is costly, so the search stops at the first one. All other properties get their own verdict.
     idleness = Property(QUIESCENT, f"{system.actor} runs out of work when nothing changes.", partial(holds, system, QUIESCENT))
     return Model(
@@ -68,5 +65,5 @@ def holds(system: DesignedSystem, name: str, state: State) -> bool:
     return not system.histories.violates(state.history, name, has_fault=state.used.faults > 0)
 
 
-def _holds_without_fault(system: DesignedSystem, name: str, state: State) -> bool:
-    return state.used.faults > 0 or holds(system, name, state)
+def _holds_or_is_excused(system: DesignedSystem, name: str, state: State) -> bool:
+    return name in state.excused or holds(system, name, state)

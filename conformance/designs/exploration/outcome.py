@@ -28,10 +28,12 @@ _GIVEN = ("name", "namespace", "uid", "deleting", "owner")
 
 
 class Found(NamedTuple):
-    """A violated property or goal, or a hazard. `way` is a shortest path without a fault if there is one, or else with one."""
+    """A violated property or goal, or a hazard. `way` is a shortest path of the worst sort, by these two flags."""
 
     property: str
     needs_fault: bool
+    is_hazard: bool
+    """Whether each path that violates it has a fault that the design declares for it."""
     way: Way
     violation: Violation
 
@@ -89,16 +91,24 @@ def _list_found(system: DesignedSystem, search: WholeExploration, limits: Limits
             _find_path(system, search, name, has_fault=False)
             or _find_path(system, calm, name, has_fault=False)
             or _find_path(system, search, name, has_fault=True)
+            or _find_path(system, search, name, has_fault=True, is_excused=True)
         )
         start = make_initial_state(search.model)
         way = replay_states(search.model, (start._replace(locals=(state,)) for state in states))
-        yield Found(name, states[-1].used.faults > 0, way, _explain(system, name, states[-1]))
+        last = states[-1]
+        yield Found(name, last.used.faults > 0, name in last.excused, way, _explain(system, name, last))
 
 
-def _find_path(system: DesignedSystem, search: WholeExploration, name: str, *, has_fault: bool) -> list[State]:
+def _find_path(
+    system: DesignedSystem, search: WholeExploration, name: str, *, has_fault: bool, is_excused: bool = False
+) -> list[State]:
     """Return the states of a shortest path that violates a property, or none."""
     states: Any = search.found.states
-    numbers = (number for number, state in enumerate(states) if bool(state.used.faults) is has_fault)
+    numbers = (
+        number
+        for number, state in enumerate(states)
+        if (bool(state.used.faults), name in state.excused) == (has_fault, is_excused)
+    )
     chain = [*islice((number for number in numbers if not holds(system, name, states[number])), 1)]
     while chain and chain[-1]:
         chain.append(search.found.parents[chain[-1]])

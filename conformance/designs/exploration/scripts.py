@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.designs.checker.causes import is_hazard
 from kubeproof.conformance.designs.checker.checker import DesignChecker
 from kubeproof.conformance.designs.checker.exchanges import Served, read_run
 from kubeproof.conformance.designs.checker.run import CaughtUp, Rest, Sender
@@ -17,11 +18,33 @@ from kubeproof.conformance.designs.exploration.controllers import find_controlle
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, identify_actor
 from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, Execution, Fault
+from kubeproof.conformance.systems.kubernetes.scripted.execution import (
+    CAUGHT_UP,
+    CRASH,
+    ERROR,
+    LAG,
+    LATE_CALL,
+    PAUSE,
+    RACE,
+    SLOW_CALL,
+    Execution,
+    Fault,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
+from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.cloud import Cloud
+from kubeproof.models.typed_store.decisions import FaultClass
+
+_CLASSES = {
+    **dict.fromkeys((DELAY, DISCONNECT, EXPIRE, LAG, RACE, SLOW_CALL), (FaultClass.STALE_CACHE,)),
+    CRASH: (FaultClass.RESTART,),
+    ERROR: (FaultClass.ERROR,),
+    LATE_CALL: (FaultClass.ERROR, FaultClass.STALE_CACHE),
+    PAUSE: (FaultClass.RESTART, FaultClass.STALE_CACHE),
+}
+"""By the name of a step. A script may also have a fault by itself, such as a delayed watch."""
 
 
 class Departure(NamedTuple):
@@ -30,6 +53,8 @@ class Departure(NamedTuple):
     violation: Violation
     position: Position
     needs_fault: bool
+    is_hazard: bool
+    """Whether the design declares it for one of the faults that have preceded it."""
 
 
 class _Entry(NamedTuple):
@@ -97,21 +122,26 @@ def check_executions(checker: DesignChecker, executions: Executions, limits: Lim
     """Return the sum of all executions, and a departure for each violated property. Raises InvalidInput and LimitReached."""
     total = Tally()
     found: dict[str, Departure] = {}
-    for faults, entries in _list_runs(checker, executions):
+    for faults, execution in _list_runs(checker, executions):
         limits.check()
+        entries = execution.entries
         tally = _check(checker, entries)
         total.add(tally)
         total.first_undecided = tally.first_undecided | total.first_undecided
         for violation in tally.violations:
             needs_fault = _needs_fault(violation, checker, faults)
-            if violation.property not in found or (found[violation.property].needs_fault and not needs_fault):
-                found[violation.property] = Departure(
-                    violation, Position(faults, _locate(violation, checker, entries)), needs_fault
-                )
+            known = found.get(violation.property)
+            if known and not known.is_hazard and known.needs_fault <= needs_fault:
+                continue
+            steps = _locate(violation, checker, entries)
+            classes = [each for step in execution.steps[:steps] for each in _CLASSES.get(step.name, ())]
+            departure = Departure(violation, Position(faults, steps), needs_fault, is_hazard(checker.design, violation, classes))
+            if not (known and departure.is_hazard):
+                found[violation.property] = departure
     return total, [*found.values()]
 
 
-def _list_runs(checker: DesignChecker, executions: Executions) -> Iterator[tuple[tuple[Fault, ...], list[_Entry]]]:
+def _list_runs(checker: DesignChecker, executions: Executions) -> Iterator[tuple[tuple[Fault, ...], _Observed]]:
     """Yield the executions with fewer faults first."""
     setup = _Observed(checker, executions.script, None, (), ())
     queue: deque[tuple[Fault, ...]] = deque([()])
@@ -120,7 +150,7 @@ def _list_runs(checker: DesignChecker, executions: Executions) -> Iterator[tuple
         execution = _Observed(checker, executions.script, setup, executions.kinds, faults)
         if len(faults) < executions.faults_max:
             queue += [(*faults, fault) for offered in execution.offers.values() for fault in offered]
-        yield faults, execution.entries
+        yield faults, execution
 
 
 def _check(checker: DesignChecker, entries: Sequence[_Entry]) -> Tally:

@@ -8,7 +8,7 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.designs.checker.checker import DesignChecker
-from kubeproof.conformance.designs.exploration.cluster import Cluster, Reaction, World
+from kubeproof.conformance.designs.exploration.cluster import Cluster, Fault, FaultKind, Reaction, World
 from kubeproof.conformance.designs.exploration.collector import Collection, Collector
 from kubeproof.conformance.designs.exploration.controllers import find_controllers
 from kubeproof.conformance.designs.exploration.histories import Entry, Histories, History, Summary
@@ -21,6 +21,7 @@ from kubeproof.conformance.explore.system import Event, Message, Step
 from kubeproof.conformance.systems.kubernetes.logs.facts.owners import COLLECTOR
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.release import Release
+from kubeproof.models.typed_store.decisions import FaultClass
 
 START = 1_767_225_600.0
 """2026-01-01T00:00:00Z"""
@@ -31,6 +32,13 @@ COLLECTIONS_MAX = 10
 """If the collector has work so often in a row, the controller makes garbage as fast as it is removed."""
 GOAL_WAITS = 10
 """A goal is missed if it is still false after so many writes that timers have caused."""
+_CLASSES = {
+    FaultKind.LAG: FaultClass.STALE_CACHE,
+    FaultKind.EXPIRY: FaultClass.STALE_CACHE,
+    FaultKind.HOLD: FaultClass.STALE_CACHE,
+    FaultKind.ERROR: FaultClass.ERROR,
+    FaultKind.CRASH: FaultClass.RESTART,
+}
 
 
 class Bounds(NamedTuple):
@@ -66,6 +74,8 @@ class State:
     collections: int = 0
     """The number of the collector's steps with which the path ends."""
     unrest: str = ""
+    excused: frozenset[str] = frozenset()
+    """The hazards that name a fault of the path."""
 
 
 class Move(NamedTuple):
@@ -163,9 +173,10 @@ class DesignedSystem:
     def split_budgets(self, state: State) -> tuple[Hashable, Sequence[int]]:
         """Return a state without its counts, and what is left of each bound."""
         # The initial state has no leader, like one after a crash. But users cannot act in it.
-        return (state.world, state.summary, state.collections, state.unrest, state == self._initial), [
-            -count for count in state.used
-        ]
+        rest = state.world, state.summary, state.collections, state.unrest, state == self._initial
+        # A state in which a hazard is excused must not stand for one in which it would fail.
+        excuses = [name in state.excused for name in self.checker.design.hazards]
+        return rest, [-count for count in (*state.used, *excuses)]
 
     def list_needed_moves(self, state: State) -> list[Move]:
         """Return all moves. The only reduction is that of states with fewer steps left."""
@@ -231,9 +242,19 @@ class DesignedSystem:
             faults = state.used.faults + reaction.faults
             history = histories.extend(state.history, [*entries, *histories.read_log(reaction.log)], has_fault=faults > 0)
             used = Bounds(steps + reaction.faults, waits, faults)
-            after = State(reaction.world, history.summary, used, history, collections, reaction.unrest or fight)
+            excused = self._find_excused(state, reaction)
+            after = State(reaction.world, history.summary, used, history, collections, reaction.unrest or fight, excused)
             moves.append(Move(cause, after, FAULT if reaction.faults else None, None, subject, reaction))
         return moves
+
+    def _find_excused(self, state: State, reaction: Reaction) -> frozenset[str]:
+        """Return the hazards that name a fault of the path after a reaction."""
+        if not (reaction.faults or reaction.world.is_replaced):
+            return state.excused
+        classes = {_CLASSES[each.kind] for each in reaction.log if isinstance(each, Fault)}
+        if reaction.world.is_replaced:
+            classes.add(FaultClass.RESTART)
+        return state.excused.union(name for name, hazard in self.checker.design.hazards.items() if hazard.when & classes)
 
     # ---- other clients
 

@@ -188,6 +188,10 @@ def copies_are_current(copy: ConfigMap):
         (HAZARD, ["hold"], (None,), False),
         (HAZARD, ["hold"], (2,), False),
         (HAZARD, ["standby"], (0,), False),
+        (HAZARD, ["reject"], (0,), False),
+        (HAZARD, ["kill-after"], (0,), False),
+        (HAZARD.replace("(cause", '(when=["restart"], cause'), ["kill-after"], (0,), True),
+        (HAZARD.replace("(cause", '(when=["restart"], cause'), ["hold"], (0,), False),
         ("", ["hold"], (0,), False),
     ],
 )

@@ -126,9 +126,19 @@ def test_a_goal_that_is_missed_without_a_fault_fails(prove):
     assert (goal.verdict, goal.details.hazard.outcome) == (Verdict.VIOLATED, "without_fault")
 
 
-def test_a_goal_that_only_a_failed_request_misses_is_a_hazard(prove):
+def name_fault(source, fault):
+    return source.replace("hazard(cause", f'hazard(when=["{fault}"], cause')
+
+
+def test_a_hazard_that_needs_another_fault_fails(prove):
+    hazard, _ = prove(name_fault(BACKUPS, "restart"))
+    assert (hazard.verdict, hazard.details.hazard.outcome) == (Verdict.VIOLATED, "without_fault")
+
+
+def test_a_goal_that_only_a_failed_request_misses_is_a_hazard_if_it_names_that(prove):
     source = COPIES.replace(", done=False", "").replace("@design.controller", '@design.controller(no_retry_after=["error"])')
-    goal, *_ = prove(source)
+    assert prove(source)[0].verdict is Verdict.VIOLATED
+    goal, *_ = prove(name_fault(source, "error"))
     assert (goal.verdict, goal.details.hazard.outcome) == (Verdict.HOLDS, "needs_fault")
 
 
@@ -158,10 +168,12 @@ def test_a_goal_assumes_that_grace_periods_end(prove):
         (BACKUPS.replace(HAZARD, "@design.hazard\n"), "hazard: expected two texts"),
         (BACKUPS.replace("@design.on_create\n", ""), "hazard: expected a property or goal"),
         (BACKUPS.replace(HAZARD, HAZARD * 2), "is already a hazard"),
+        (name_fault(BACKUPS, "crash"), "when: expected some of stale-cache, restart, error"),
+        (BACKUPS.replace("hazard(cause", "hazard(when=[], cause"), "when: expected at least one"),
         (PODS.replace('"pods")\n\n', '"secrets")\n\n'), "force: Pod has no grace period"),
         (PODS.replace("delete(do.get(Pod), force=True)", "update(do.get(Pod), has_grace_period=False)"), "cannot be written"),
     ],
-    ids=["no advice", "no call", "no property", "twice", "force", "written"],
+    ids=["no advice", "no call", "no property", "twice", "unknown fault", "no fault", "force", "written"],
 )
 def test_a_mistake_gets_one_line(prove, source, problem):
     (result,) = prove(source)

@@ -71,6 +71,8 @@ def test_a_hazard_fails_only_if_it_is_forbidden_or_needs_no_fault(refine):
     assert (result.verdict, hazard.id) == (Verdict.HOLDS, "none_while_suspended")
     assert any("on cronjobs is delayed" in step for step in hazard.sentences)
     assert refine(CRON, *delayed, ("none_while_suspended",)).verdict is Verdict.VIOLATED
+    other = refine(CRON.replace("hazard(cause", 'hazard(when=["error"], cause'), *delayed)
+    assert (other.verdict, '"error"' in other.message) == (Verdict.VIOLATED, True)
     assert "no fault explains this" in refine(CRON.replace("suspend=True)", "suspend=False)")).message
 
 

@@ -6,7 +6,7 @@ from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.designs.checker.audit_logs import OPERATOR, USER, AuditLog, own, write_log
-from tests.conformance.proofs.test_design_hazards import BACKUPS, HAZARD
+from tests.conformance.proofs.test_design_hazards import BACKUPS, HAZARD, name_fault
 
 
 def pause_and_start(log, name, lag_s):
@@ -38,6 +38,7 @@ def test_a_short_lag_excuses_a_hazard_unless_it_is_forbidden(check):
     assert "none_while_paused" in result.details.not_judged
     assert check(log, forbidden=["none_while_paused"]).verdict is Verdict.VIOLATED
     assert check(log, BACKUPS.replace(HAZARD, "")).verdict is Verdict.VIOLATED
+    assert check(log, name_fault(BACKUPS, "restart")).verdict is Verdict.VIOLATED
     assert check(log, forbidden=["none_while_pause"]).verdict is Verdict.INVALID
 
 

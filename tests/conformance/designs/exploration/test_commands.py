@@ -67,6 +67,15 @@ def test_a_declared_hazard_fails_if_it_needs_no_fault(folder):
     assert "VIOLATED  the design does not allow a write that the controller sends without any fault" in text
 
 
+def test_a_path_with_the_fault_of_a_hazard_hides_none_with_another_fault(folder):
+    """The held write may arrive after a new leader has started, which is excused here, or without one."""
+    (folder / "expiry.py").write_text(DESIGN.replace("hazard(cause", 'hazard(when=["restart"], cause'))
+    (violation,) = json.loads(explore(folder, "--json", 1))["design"]["violations"]
+    assert (violation["needs_fault"], violation["is_hazard"], '"restart"' in violation["cause"]) == (True, False, True)
+    assert not [step for step in violation["sentences"] if "new leader" in step]
+    assert "its violation occurs again" in command(folder, violation["replay"].removeprefix("kubeproof "), 0)
+
+
 def test_bounds_that_miss_a_counterexample_of_the_prover_are_no_pass(folder):
     (folder / "expiry.py").write_text(DESIGN.replace(HAZARD, ""))
     outcome = kubeproof.explore("expiry.py", steps=2, waits=0)
