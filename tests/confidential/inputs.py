@@ -295,6 +295,43 @@ def write_explored_workload(markers):
     yield f"explore failover web.yaml --set fault=crash workload=rollout --always {invariant} --jobs 1 --out out/runs", VIOLATED
 
 
+DESIGN = """from kubeproof.spec import Design
+design = Design("logins", sender="system:serviceaccount:kube-system:ttl-after-finished-controller")
+Login = design.value("Login")
+Deployment = design.kind("Deployment", resource="deployments.apps", users=["create"])
+Deployment.field("login", Login, "spec.template.spec.containers[0].env[name=DB].value", users=["update"], required=True)
+Secret = design.kind("Secret", resource="secrets", users=["create"])
+Secret.field("login", Login, "data.login", users=["update"], required=True)
+Job = design.kind("Job", resource="jobs.batch", users=[])
+
+@design.controller
+def expire(do):
+    do.delete(do.get(Job))
+
+@design.on_update(by=["user"])
+def variable_stays(old: Deployment, new: Deployment):
+    return old.login == new.login
+
+@design.on_update(by=["user"])
+def login_stays(old: Secret, new: Secret):
+    return old.login == new.login
+"""
+
+
+@declare
+def write_samples_of_a_design(markers):
+    Path("logins.py").write_text(DESIGN)
+    deployment = markers.draw_deployment() | {"x-values": {"login": [markers.draw_word()]}}
+    plain = markers.draw_plain_secret() | {"x-fixed": True}
+    save("logins.yaml", deployment, markers.draw_secret(), plain)
+    yield "explore logins.py --set steps=1 waits=0 faults=0 --jobs 1 --out out/runs", VIOLATED
+    run = min(Path("out/runs").rglob("*.ndjson"))
+    yield f"replay {run} --model logins.py", {0}
+    yield f"show {run}", {0}
+    save("wrong.yaml", deployment | {"x-values": {"login": markers.choice((markers.draw_word(), [PIN]))}})
+    yield "explore logins.py --samples wrong.yaml --jobs 1", INVALID
+
+
 @declare
 def write_wrong_type(markers):
     objects = markers.draw_objects()

@@ -24,7 +24,7 @@ from kubeproof.models.typed_store.terms import FLAG, Attribute, Field, Same, wal
 
 _RESOURCE = re.compile(r"[a-z][a-z0-9-]*(\.[a-z0-9-]+)*")
 _PLACEHOLDER = re.compile(r"\{(\w*)\}")
-_FALSE: tuple[object, ...] = (None, False, "", "false", "False", "Unknown", [], {})
+FALSE_VALUES: tuple[object, ...] = (None, False, "", "false", "False", "Unknown", [], {})
 """Labels, annotations and conditions spell a flag as a text."""
 NAMESPACE_FINALIZER = "kubernetes"
 """The namespace controller removes it when a namespace is empty. It is the one finalizer that is not in the metadata."""
@@ -153,7 +153,7 @@ class KindMapping:
         if self.decodes(field):
             found = _decode_secret(found)
         if field.type is FLAG and field in self._quantities:
-            return found not in ("0", *_FALSE)  # The API server returns a quantity as a text, in its shortest form.
+            return found not in ("0", *FALSE_VALUES)  # The API server returns a quantity as a text, in its shortest form.
         if field.key_type is None:
             return _read_value(field, found)
         if isinstance(found, list):  # A list is the set of its items.
@@ -277,7 +277,7 @@ def _guess_resource(value: Object) -> str:
 
 
 def _read_value(field: Field, found: Any) -> bool | str | None:
-    return found not in _FALSE if field.type is FLAG else _read_text(found)
+    return found not in FALSE_VALUES if field.type is FLAG else _read_text(found)
 
 
 def _read_text(found: Any) -> str | None:

@@ -3,7 +3,8 @@
 A proof alone does not show that a design describes anything. Here the controller that the design's `sender` names runs with the
 reference's API server, in every order within some bounds, and each of its writes is checked against the design.
 
-- samples.py reads the sample objects, and setup.py creates them. inventory.py and values.py choose what users can write.
+- samples.py reads the sample objects, stand_ins.py replaces their confidential values, and setup.py creates them.
+- inventory.py and values.py choose what users can write, from the samples and from what comparisons.py finds in the design.
 - users.py and user_decisions.py derive the users' steps from the design, with the changes of edits.py, the requests of
   sending.py, and the words of phrases.py.
 - store.py, server.py and turns.py make the API server and the controllers of controllers.py pure functions of immutable values.

@@ -9,9 +9,10 @@ from typing import Any
 
 from kubeproof.conformance.designs.checker.mapping import DesignMapping, KindMapping, find_real_kind
 from kubeproof.conformance.designs.checker.paths import find_schema
+from kubeproof.conformance.designs.exploration.comparisons import Slot, find_comparisons
 from kubeproof.conformance.designs.exploration.edits import format_path, rename
 from kubeproof.conformance.designs.exploration.samples import ABSENT, ONLY, VALUES, Sample, Samples, identify
-from kubeproof.conformance.designs.exploration.values import FieldValues, Slot, Value, find_comparisons
+from kubeproof.conformance.designs.exploration.values import FieldValues, Value
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import WORKLOADS

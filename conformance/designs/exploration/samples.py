@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.designs.checker.mapping import find_real_kind
 from kubeproof.conformance.designs.checker.paths import Path, find_schema, follow_path, parse_path
 from kubeproof.conformance.designs.exploration.edits import format_path, put
+from kubeproof.conformance.designs.exploration.stand_ins import StandIns
 from kubeproof.conformance.proofs.custom_file import DesignFile
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.settings.names import suggest_similar
@@ -30,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.impl.apiserver.patches.merge import merged
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind as RealKind
+from kubeproof.models.typed_store import Design
 from kubeproof.models.typed_store.terms import Field
 
 HINTS = ABSENT, FIXED, VALUES, ONLY, WITH = "x-absent", "x-fixed", "x-values", "x-only", "x-with"
@@ -75,7 +77,7 @@ class Samples(NamedTuple):
     file: str
     objects: tuple[Sample, ...] = ()
     written: tuple[Object, ...] = ()
-    """The objects as they are written, with their hints."""
+    """The objects as they are written, with their hints, and with placeholders for confidential values."""
 
 
 def identify(value: Object) -> tuple[str, str, str]:
@@ -100,6 +102,8 @@ def read_samples(found: DesignFile, path: str | Printed | None, limits: Limits) 
     manifests = [
         each._replace(value=json.loads(json.dumps(each.value, sort_keys=True))) for each in read_manifests([path], limits)
     ]
+    stand_ins = StandIns(found.design, [each.value for each in manifests])
+    manifests = [each._replace(value=_conceal(each.value, found.design, stand_ins)) for each in manifests]
     samples = tuple(_read_sample(manifest, found) for manifest in manifests)
     present = set()
     for sample in samples:
@@ -115,6 +119,39 @@ def read_samples(found: DesignFile, path: str | Printed | None, limits: Limits) 
     if not any(MANAGED in field.path for kind in found.design.kinds.values() for field in kind.fields.values()):
         samples = tuple(map(_register_node, samples))
     return Samples(str(path), samples, tuple(each.value for each in manifests))
+
+
+def _conceal(written: Object, design: Design, stand_ins: StandIns) -> Object:
+    """Return a sample without confidential values, also in its hints. Its mistakes remain, and are reported afterwards."""
+    kind = written["kind"]
+    fields = _find_fields(design, kind)
+
+    def conceal_hint(hint: str, entries: Any) -> Any:
+        if not isinstance(entries, dict):
+            return entries
+        # The entries of `x-with` are patches of the whole object.
+        return {
+            key: stand_ins.replace(each, kind, () if hint == WITH else _find_path(key, fields)) for key, each in entries.items()
+        }
+
+    hints = {key: value for key, value in written.items() if key in HINTS}
+    concealed: Object = stand_ins.replace({key: value for key, value in written.items() if key not in hints}, kind)
+    return concealed | {hint: conceal_hint(hint, entries) for hint, entries in hints.items()}
+
+
+def _find_fields(design: Design, real_kind: str) -> dict[str, Field]:
+    """Return the fields of the design that a hint can name in a sample of a kind."""
+    kinds = [each for each in design.kinds.values() if (real := find_real_kind(each)) and real.name == real_kind]
+    fields = {field.name: field for each in kinds for field in each.fields.values()}
+    return {name: field for name, field in fields.items() if field.path and name not in ("name", "namespace", "uid")}
+
+
+def _find_path(key: str, fields: Mapping[str, Field]) -> Path:
+    """Return the path that the key of a hint stands for. It is empty if the key is neither a field nor a path."""
+    try:
+        return parse_path(fields[key].path if key in fields else key)
+    except ValueError:
+        return ()
 
 
 def _register_node(sample: Sample) -> Sample:
@@ -158,8 +195,7 @@ def _read_sample(written: Manifest, found: DesignFile) -> Sample:
     )
     if sample.is_absent and sample.is_fixed:
         raise manifest.invalid(f"{FIXED}: expected only one of {ABSENT} and {FIXED}, since the object would never exist", FIXED)
-    kinds = [each for each in found.design.kinds.values() if find_real_kind(each) is sample.kind]
-    fields = {field.name: field for each in kinds for field in each.fields.values()}
+    fields = _find_fields(found.design, sample.kind.name)
     values = dict(_read_values(sample, hints, VALUES, fields))
     only = dict(_read_values(sample, hints, ONLY, fields))
     if both := [path for path in only if path in values]:
@@ -214,7 +250,7 @@ def _read_companions(sample: Sample, hints: Object, fields: Mapping[str, Field])
     assert sample.manifest is not None
     for key, path, patch in _list_hinted(sample, hints, WITH, fields):
         if not isinstance(patch, dict):
-            raise sample.manifest.invalid(f"{WITH}.{key}: expected a merge patch, got {quote_value(patch)}", WITH, key)
+            raise sample.manifest.invalid(f"{WITH}.{key}: expected a merge patch", WITH, key)
         changed = merged(sample.value, patch)
         if any(follow_path(changed, each) != follow_path(sample.value, each) for each in _IDENTITY):
             raise sample.manifest.invalid(f"{WITH}.{key}: expected a patch that keeps the kind and the name", WITH, key)
@@ -227,16 +263,12 @@ def _list_hinted(sample: Sample, hints: Object, hint: str, fields: Mapping[str, 
     assert sample.manifest is not None
     entries = hints.get(hint, {})
     if not isinstance(entries, dict):
-        raise sample.manifest.invalid(f"{hint}: expected a map from fields or paths, got {quote_value(entries)}", hint)
-    names = [name for name, field in fields.items() if field.path and name not in ("name", "namespace", "uid")]
+        raise sample.manifest.invalid(f"{hint}: expected a map from fields or paths", hint)
     for key, entry in entries.items():
-        try:
-            path = parse_path(fields[key].path if key in names else key)
-        except ValueError:
-            path = ()
+        path = _find_path(key, fields)
         if not path or path in _IDENTITY or path == ("metadata",) or find_schema(sample.kind, path) is None:
-            known = f"a field of the design ({', '.join(names)}), or " if names else ""
-            problem = f"{hint}.{key}: expected {known}a path in a {sample.kind.name}{suggest_similar(key, names)}"
+            known = f"a field of the design ({', '.join(fields)}), or " if fields else ""
+            problem = f"{hint}.{key}: expected {known}a path in a {sample.kind.name}{suggest_similar(key, fields)}"
             raise sample.manifest.invalid(problem, hint, key)
         yield key, path, entry
 

@@ -4,12 +4,13 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.designs.exploration import sending
+from kubeproof.conformance.designs.exploration.comparisons import Slot
 from kubeproof.conformance.designs.exploration.edits import put, rename
 from kubeproof.conformance.designs.exploration.inventory import Inventory, format_name
 from kubeproof.conformance.designs.exploration.phrases import describe_assignment, format_object
 from kubeproof.conformance.designs.exploration.samples import identify
 from kubeproof.conformance.designs.exploration.sending import Store
-from kubeproof.conformance.designs.exploration.values import Slot, Value
+from kubeproof.conformance.designs.exploration.values import Value
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_deleted, owners
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models.typed_store.concrete import Bindings, Stored, evaluate

@@ -7,8 +7,7 @@ design compares the field with, one that differs from these, and absence. The sc
 import json
 import re
 from base64 import b64encode
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -18,15 +17,10 @@ from kubeproof.conformance.designs.exploration.edits import START, complete, put
 from kubeproof.conformance.designs.exploration.samples import Sample
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.impl.apiserver.patches.merge import merged
-from kubeproof.models.logic.formulas import Formula
-from kubeproof.models.typed_store import Design
-from kubeproof.models.typed_store.decisions import Guard, Miss, Read, Write
-from kubeproof.models.typed_store.terms import FLAG, Attribute, Field, Literal, Same, walk
+from kubeproof.models.typed_store.terms import FLAG, Field
 
 Value = bool | str | None
 """A value as a design has it."""
-Slot = tuple[Field, bool]
-"""The values of a field, or with True the keys of a map."""
 _LAST_NUMBER = re.compile(r"\d+(?=\D*$)")
 _NUMBERS = ("int32", "int64", "IntOrString")
 _ADDRESSES: Mapping[object, str] = {"ip": "10.1.0.1", "podIP": "10.1.0.1"}
@@ -202,40 +196,3 @@ def _vary(text: str) -> str:
         return varied
     # The last word of a list or a struct is a value, and not the name of a field.
     return re.sub(r"(?<=\w)(?=\W*$)", "2", text, count=1)
-
-
-def find_comparisons(design: Design) -> dict[Slot, list[Slot | str]]:
-    """Return the fields and texts that the design compares each field with, copies into it, or uses as its keys."""
-    found: defaultdict[Slot, list[Slot | str]] = defaultdict(list)
-
-    def relate(slot: Slot, other: Formula | None) -> None:
-        if isinstance(other, Literal) and other.value is not None:
-            found[slot].append(other.value)
-        elif isinstance(other, Attribute):
-            found[slot].append((other.field, False))
-            found[other.field, False].append(slot)
-
-    conditions = [each.condition for each in (*design.properties.values(), *design.goals.values())]
-    for decision in design.decisions.values():
-        for operation in decision.operations:
-            if isinstance(operation, Read | Miss | Guard):
-                conditions.append(operation.condition)
-            elif isinstance(operation, Write):
-                for field, value in operation.identity.items():
-                    relate((field, False), value)
-                for each in operation.assignments:
-                    relate((each.field, False), each.value)
-                    relate((each.field, True), each.key)
-    for part in _walk_all(conditions):
-        if isinstance(part, Attribute):
-            relate((part.field, True), part.key)
-        elif isinstance(part, Same):
-            for one, other in (part.left, part.right), (part.right, part.left):
-                if isinstance(one, Attribute):
-                    relate((one.field, False), other)
-    return found
-
-
-def _walk_all(conditions: Iterable[Formula]) -> Iterator[Formula]:
-    for condition in conditions:
-        yield from walk(condition)

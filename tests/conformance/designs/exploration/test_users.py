@@ -9,6 +9,7 @@ import pytest
 
 from kubeproof.conformance.designs.checker.mapping import DesignMapping
 from kubeproof.conformance.designs.exploration.samples import identify, read_samples
+from kubeproof.conformance.designs.exploration.stand_ins import StandIns
 from kubeproof.conformance.designs.exploration.users import Users
 from kubeproof.conformance.proofs.custom_file import import_declaration
 from kubeproof.conformance.run.limits import Limits
@@ -37,6 +38,12 @@ spec:
   template: {metadata: {labels: {app: a}}, spec: {containers: [{name: c, image: "web:9"}]}}
 """
 SAMPLES = {"nodes": NODE, "pods": POD, "jobs.batch": JOB, "deployments.apps": DEPLOYMENT, "configmaps": MAP, "secrets": SECRET}
+
+
+@pytest.fixture(autouse=True)
+def _keep_values(monkeypatch):
+    """The data of ConfigMaps would be placeholders, which test_stand_ins.py covers."""
+    monkeypatch.setattr(StandIns, "replace", lambda _, value, *__: value)
 
 
 class Cluster:
