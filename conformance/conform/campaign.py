@@ -7,8 +7,9 @@ findings that their causes fit (known_flaws/hazards), unless the user passes `--
 
 import shlex
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from functools import partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import NamedTuple
 
@@ -24,6 +25,7 @@ from kubeproof.conformance.conform.components import (
 from kubeproof.conformance.conform.configuration import adapt_configuration, find_configuration
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
+from kubeproof.conformance.conform.keys import IN_STEP, UNDER, Keys
 from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_conditions
 from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS
@@ -36,12 +38,13 @@ from kubeproof.conformance.conform.tester import PROPERTIES, ComponentTester
 from kubeproof.conformance.conform.versions import Unsupported, read_minor, require_features
 from kubeproof.conformance.operators.campaign import Campaign, is_starved
 from kubeproof.conformance.operators.effects import Effect, identify
+from kubeproof.conformance.operators.groups import find_simplest
 from kubeproof.conformance.operators.harness.control_plane.replacement import NODE_LIFECYCLE, TAINT_EVICTION
 from kubeproof.conformance.operators.harness.control_plane.scripts import load_script
 from kubeproof.conformance.operators.harness.inputs import ORDERS, Operator
 from kubeproof.conformance.operators.harness.record import Record, find_witness
 from kubeproof.conformance.operators.hazards import ExpectedViolation, collect_conditions
-from kubeproof.conformance.operators.ledger import DECIDED, Case, Entry, Pass, Status
+from kubeproof.conformance.operators.ledger import DECIDED, NO_FAULT, Case, Entry, Pass, Status
 from kubeproof.conformance.operators.options import PATIENCE_S, Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import Plan
@@ -52,7 +55,7 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.campaign import KnownHazard
 from kubeproof.conformance.run.results.findings import Excuse, accept
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, has_key
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, note_tested, read_property
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 from kubeproof.impl.release import Older
 
@@ -97,7 +100,9 @@ class ComponentCampaign(Campaign):
         tester.hazards = [*hazards.values(), *select_bugs(plan)]
         tester.custom = subject.custom
         tester.given_command = subject.command
-        self._is_accepted = tester.is_accepted = partial(has_key, get_accepted_keys(), Path(plan.file).stem)
+        self._keys = tester.keys = Keys(get_accepted_keys(), Path(plan.file).stem)
+        self._accepted: dict[str, Effect] = {}
+        """A finding for each key of `--accepted` that has occurred."""
         tester.compares_passes = not subject.is_survey
         super().__init__(plan, tester, options, limits)
 
@@ -123,18 +128,48 @@ class ComponentCampaign(Campaign):
             if name in load_all_rules():
                 account.gaps.append(Gap(GapKind.UNREAD, f"{name} was not checked: {reason}", (name,)))
         account.extend(self._account_for_cuts())
+        note_tested(partial(self._would_show, {*account.checked} - self.unchecked_rules.keys()))
+        self._report_keys(account)
         for entry in self.ledger.list_with_status(*DECIDED):
             account.used.update(map(demand_hazard, self._list_provoked(entry.case)))
         return account
 
+    def _report_keys(self, account: Account) -> None:
+        """Tell the file of differences about the accepted findings, and about the others that a replay has confirmed."""
+        for key, finding in self._accepted.items():
+            self._keys.report(finding, key, account)
+        for members in self.ledger.group_failures().values():
+            if find_simplest(members).status is not Status.CONFIRMED:
+                continue
+            for member in members:
+                assert member.failure
+                for finding in member.failure.findings:
+                    self._keys.report(finding, self._keys.name(finding, member.case.faults), account)
+
+    def _would_show(self, checked: Container[str], key: str) -> bool:
+        """Whether all tests that could have the difference with this key have run to their ends, and none of them is a race."""
+        is_own = key.startswith(f"{read_property(key)}: {self._keys.scope} ") and IN_STEP in key
+        if not is_own or read_property(key) not in checked or self.subject.custom or self._has_races:
+            return False
+        kinds = key.partition(UNDER)[2] or NO_FAULT
+        cases = [case for case in (*self.applicable, Case((), self.orders[0])) if case.kinds == kinds]
+        if not cases or (self.unsampled and kinds != NO_FAULT) or "stale-cache" in collect_conditions(cases[0].faults):
+            return False
+        entries = [self.ledger.entries.get(case) for case in cases]
+        return all(entry is not None and entry.has_reached_end for entry in entries)
+
+    @property
+    def _has_races(self) -> bool:
+        """Whether the plan takes a step without waiting for the last one."""
+        return bool(self.plan.script) or not all(step.rests for step in self.plan.steps)
+
     def _list_provoked(self, case: Case) -> list[str]:
         """Return the forbidden hazards that a test can provoke."""
         checked = {*PROPERTIES, *(invariant.name for invariant in self.plan.invariants), *self.checked_rules}
-        has_races = bool(self.plan.script) or not all(step.rests for step in self.plan.steps)
         return [
             name
             for name in self.subject.forbidden & checked
-            if can_provoke(self._conditions.get(name, ["always"]), case.faults, has_races=has_races)
+            if can_provoke(self._conditions.get(name, ["always"]), case.faults, has_races=self._has_races)
         ]
 
     def list_hazards(self) -> Iterator[KnownHazard]:
@@ -174,7 +209,7 @@ class ComponentCampaign(Campaign):
 
     def _explain_by_flags(self, outcome: Outcome) -> str:
         """Return why the user's flags may have caused all new violations of a run, or "". A user's own invariant counts."""
-        violated = [finding.property for finding in self._split_excused(outcome)[0] if not self._is_accepted(finding)]
+        violated = [finding.property for finding in self._split_excused(outcome)[0]]
         is_shipped = Path(self.plan.file).resolve().is_relative_to(PLANS.resolve())
         if not is_shipped and any(invariant.name in violated for invariant in self.plan.invariants):
             return ""
@@ -212,15 +247,28 @@ class ComponentCampaign(Campaign):
             return [], Pass()
         violations, passed = self._split_excused(outcome)
         reported = self._find_ids_without_faults() if list_triggered_faults(outcome.record) else set()
-        return [finding for finding in violations if identify(finding) not in reported], passed
+        return [finding for finding in violations if self._identify(finding) not in reported], passed
+
+    def _identify(self, finding: Effect) -> str:
+        """Return what makes two findings one. With `--accepted` it is the key, so that an update writes all keys at once."""
+        key = self._keys.name(finding, ()) if is_accepting() else None
+        return key or identify(finding)
 
     def _split_excused(self, outcome: Outcome) -> tuple[list[Effect], Pass]:
         """Return the findings that count, of which a forbidden hazard keeps its excuse, and a summary of the others."""
         findings = [self._accept_expected(finding, outcome.record) for finding in outcome.findings]
         hazards = sorted({_name_hazard(finding) for finding in findings if self._is_tolerated(finding)})
         findings, accepted = self._split_accepted(findings, outcome.record)
-        passed = Pass(accepted=accepted, followers=outcome.followers, hazards=hazards)
-        return [finding for finding in findings if not self._is_tolerated(finding)], passed
+        violations = []
+        keys = []
+        for finding in filterfalse(self._is_tolerated, findings):
+            key = self._keys.name(finding, list_triggered_faults(outcome.record))
+            if key is not None and key in self._keys.accepted:
+                self._accepted.setdefault(key, finding)
+                keys.append(key)
+            else:
+                violations.append(finding)
+        return violations, Pass(accepted=accepted, followers=outcome.followers, hazards=hazards, keys=keys)
 
     def _is_tolerated(self, finding: Effect) -> bool:
         return finding.excuse is not None and finding.property not in self.subject.forbidden
@@ -236,7 +284,7 @@ class ComponentCampaign(Campaign):
     def _find_ids_without_faults(self) -> set[str]:
         """Return the ids of the findings that occur without any fault. They are reported once, and not for each test."""
         entries = [entry for entry in self.ledger.list_with_status(Status.CONFIRMED) if not entry.case.faults]
-        return {identify(finding) for entry in entries if entry.failure for finding in entry.failure.findings}
+        return {self._identify(finding) for entry in entries if entry.failure for finding in entry.failure.findings}
 
     def _spoils_tests(self, finding: Effect) -> bool:  # noqa: ARG002
         return False

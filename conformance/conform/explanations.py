@@ -27,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import matters
 from kubeproof.conformance.systems.kubernetes.write_validation.engine import explain_writes
 from kubeproof.conformance.systems.kubernetes.write_validation.journal import list_calls
-from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation
+from kubeproof.conformance.systems.kubernetes.write_validation.wording import describe_deviation, name_fields
 from kubeproof.impl.release import Release
 
 EXPLAINED = "writes_are_explained"
@@ -101,7 +101,8 @@ def _locate(deviation: Deviation, call: Call, record: Record) -> RuleFinding:
         if write.key == key and (value := write.new or write.old):
             witness = Witness(position, write, (value,))
             break
-    return RuleFinding(EXPLAINED, describe_deviation(deviation), call.method, (key,), served.step, (witness,))
+    variant = " ".join([deviation.controller, *name_fields(deviation)])
+    return RuleFinding(EXPLAINED, describe_deviation(deviation), call.method, (key,), served.step, (witness,), variant=variant)
 
 
 def _is_upgrade(record: Record) -> bool:

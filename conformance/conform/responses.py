@@ -18,6 +18,7 @@ from kubeproof.conformance.record.kubernetes.runner import estimate_seconds
 from kubeproof.conformance.record.kubernetes.story import NeedsServerAccess, RequestScript, read_request_scripts
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.fields import name, namespace
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.themes import NEEDS_CLUSTER
 
 
 def record_shipped_scripts(kubeconfig: str, out: str, context: str | None, *, allows_workloads: bool) -> RecordingSummary:
@@ -26,7 +27,7 @@ def record_shipped_scripts(kubeconfig: str, out: str, context: str | None, *, al
     inspect_server(access)  # A server that does not respond is an error, and no reason to skip scripts.
     scripts, unsent = select_scripts()
     if objection := _find_objection(kubeconfig, context, allows_workloads=allows_workloads):
-        reason = f"these need cluster-wide objects, but {objection}"
+        reason = f"{NEEDS_CLUSTER}, but {objection}"
         unsent |= {script.identity.theme: reason for script in scripts if needs_whole_cluster(script)}
     return record_scripts(access, [script for script in scripts if script.identity.theme not in unsent], out, unsent)
 

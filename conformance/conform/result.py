@@ -114,7 +114,7 @@ def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
     for entry in campaign.ledger.list_with_status(*DECIDED):
         row = rows.setdefault(entry.case.kinds, FaultRow(entry.case.kinds))
         row.tests += 1
-        if entry.failure:
+        if entry.failure or (entry.passed and entry.passed.keys):
             row.failed += 1
         elif _get_hazards(entry):
             row.hazards += 1

@@ -17,11 +17,13 @@ On a busy machine, the leader may lose its Lease although no fault was injected.
 a wrong write that no hazard explains, the result is at best `UNKNOWN`.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from functools import partial
 
 from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.conform.explanations import EXPLAINED, explain_record
 from kubeproof.conformance.conform.invariants import check_invariants
+from kubeproof.conformance.conform.keys import Keys
 from kubeproof.conformance.conform.known_flaws.consequences import excuse_consequences
 from kubeproof.conformance.conform.known_flaws.scene import Scene, excuse_findings
 from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
@@ -39,15 +41,15 @@ from kubeproof.conformance.operators.oracles import (
     list_rule_findings,
     list_triggered_faults,
 )
+from kubeproof.conformance.operators.properties import STEPS_ACCEPTED
 from kubeproof.conformance.operators.tester import Comparison, InvariantMonitor, Outcome, Task, Tester
-from kubeproof.conformance.run.results.findings import AnyFinding, Excuse
+from kubeproof.conformance.run.results.findings import Excuse
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.release import Release
 
 TWIN = "kubeproof's reference implementation"
-STEPS_ACCEPTED = "steps_accepted"
 PROPERTIES = (properties.NO_EXIT, properties.CONVERGES, STEPS_ACCEPTED)
 """What every plan checks, whatever its invariants and the rules are about."""
 
@@ -59,8 +61,7 @@ class ComponentTester(Tester):
     """The controllers whose writes may differ from those of the reference."""
     given_command: Sequence[str] = ()
     """The user's command, without the flags of the harness."""
-    is_accepted: Callable[[AnyFinding], bool]
-    """Whether `--accepted` lists a finding."""
+    keys: Keys
     compares_passes = True
     """Whether the reference also repeats the tests with faults in which the component violates nothing."""
     hazards: Sequence[Excuse[Scene]] = ()
@@ -74,8 +75,9 @@ class ComponentTester(Tester):
         version = find_version(outcome.record)
         release = choose_release(self.operator.named_release, [version]).model
         is_known = is_modelled(release, version, self.operator.command)
+        is_accepted = partial(self.keys.accepts, faults=list_triggered_faults(outcome.record))
         record, differences = explain_record(
-            outcome.record, release, self.custom, self.given_command, is_modelled=is_known, is_accepted=self.is_accepted
+            outcome.record, release, self.custom, self.given_command, is_modelled=is_known, is_accepted=is_accepted
         )
         outcome = self._add_findings(outcome, record._replace(journal=()))
         if task.last is not None or list_triggered_faults(record) != task.test.faults or is_starved(record):

@@ -283,8 +283,14 @@ class Campaign(ABC):
         reported = []
         accepted: dict[str, str] = {}
         for finding in findings:
-            if entry := find_acceptance(self.plan.accepted, identify(finding), list_triggered_faults(record)):
+            faults = list_triggered_faults(record)
+            if entry := find_acceptance(self.plan.accepted, identify(finding), faults):
                 accepted.setdefault(entry, finding.message)
+            elif wide := find_acceptance(self.plan.accepted, identify(Finding(finding.property, "")), faults):
+                advice = (
+                    f"the plan's entry {wide} would accept every violation of {finding.property}: replace it by this one's id"
+                )
+                reported.append(finding._replace(advice=advice))
             else:
                 reported.append(finding)
         return reported, [*accepted.items()]
@@ -326,7 +332,7 @@ class Campaign(ABC):
         entries = {added.case.order: added for added in self.ledger.add(Case((), order) for order in orders)}
         for outcome in outcomes:
             entry = entries[outcome.record.test.order]
-            if entry.status is not Status.FAILED:
+            if entry.status is not Status.FAILED and not entry.is_cut_short:
                 self._decide(entry, outcome, is_replay=False)
         return {order: [sample for sample in self.samples if sample.test.order == order] for order in orders}
 
@@ -511,11 +517,11 @@ class Campaign(ABC):
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
         findings, passed = self._check_outcome(outcome) if is_reached else ([], Pass())
         reason = record.ending.reason
-        # A known problem may end a test early. But an unexpected state leaves the later steps untested.
-        is_excused = bool(passed.accepted or passed.hazards) and reason != "unexpected-state"
+        # A known problem may end a test early, which gaps.py reports. An unexpected state is worth another try.
+        is_excused = passed.has_excuse and reason != "unexpected-state"
         is_pass = is_reached and (reason == "completed" or is_excused)
-        if passed.accepted and reason != "completed":
-            passed = passed._replace(notes=[*passed.notes, "a test with an accepted effect ends before its steps have converged"])
+        if reason != "completed":
+            passed = passed._replace(ended_in_step=record.ending.step)
         if is_replay:
             self.ledger.mark_replayed(entry)
         if findings:
@@ -536,6 +542,8 @@ class Campaign(ABC):
     def _pass(self, entry: Entry, record: Record, passed: Pass) -> None:
         passed = passed._replace(limits=record.limits)
         self.ledger.mark_passed(entry, passed)
+        if passed.keys:
+            return  # A resumed campaign may have another file of accepted differences.
         # A test with a gap of its own runs again in a resumed campaign, which would otherwise lose that gap.
         known = self._served_webhooks.union(*(sample.unserved_webhooks for sample in self.samples))
         # So does one that alone may have used a stub or a pattern of `images`, or have shown that a pattern is misspelt.

@@ -1,11 +1,11 @@
 """The findings of a campaign's tests, which its report calls effects, and the ids by which a plan accepts them.
 
 The code of such a finding is its *signature*: the objects, fields or requests that are wrong, one in a line. The id is a hash of
-it. A rule or an invariant has only one id, whatever its code and objects are.
+it. An invariant has only one id, and a rule has one for each way in which it can be violated.
 
 After an accepted effect the test continues, and still reports any other effect on the objects that the operator or the plan
 writes. After an accepted exit, the operator is restarted, but a sixth exit violates `converges`. A test cannot continue after
-an accepted failure to converge, or after a rejected step, and the result then says so.
+an accepted failure to converge, or after a rejected step, so the result is then unknown.
 """
 
 import re
@@ -42,7 +42,11 @@ def read_signature(finding: Finding[Key, object]) -> frozenset[str]:
     """Return the parts of which a finding's id is made."""
     if finding.property in (*PROPERTIES, *DOUBTS):
         return frozenset(finding.code.split("\n"))
-    return frozenset({_encode([finding.property])})
+    name = _encode([finding.property])
+    if finding.code in ("", name) and not finding.variant:
+        return frozenset({name})
+    resource = finding.objects[0].resource if finding.objects else ""
+    return frozenset({name, _encode([f"{resource} {finding.code} {finding.variant}"])})
 
 
 def _encode(signature: Iterable[str]) -> str:

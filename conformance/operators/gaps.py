@@ -4,6 +4,7 @@ These cases leave the result unknown:
 
 - A failure did not occur again in two replays, or a test did not reach the request for its fault in three tries. On an
   overloaded machine a leader may lose its Lease, so lower `--jobs`.
+- A test has ended at an accepted effect, so the rest of its plan was not checked.
 - The cluster refused all the everyday events that were selected.
 - A request needed an admission or conversion webhook that nothing serves, whatever its `failurePolicy`. That means that the
   webhook has no listener, that its URL is not the operator's, or that its path never responds with success. It does not matter
@@ -25,10 +26,29 @@ from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entr
 from kubeproof.conformance.operators.plan import Plan
 from kubeproof.conformance.operators.properties import NOT_REPLAYED, WITHOUT_FAULT
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind, Limit
 from kubeproof.conformance.run.results.place import Place
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.workers.executor import WorkerLost
+
+
+def account_for_tests(campaign: Campaign) -> Account:
+    """Return the selected tests as the subjects of the claim, with those that were checked or have an excuse."""
+    account = Account()
+    for entry in campaign.ledger.entries.values():
+        subject = Demand(DemandKind.CASE, str(entry.case))
+        account.demands.append(subject)
+        if entry.is_cut_short:
+            continue
+        if entry.passed and (entry.passed.has_excuse or entry.passed.is_event_refused):
+            account.excused.add(subject)
+        elif entry.status in DECIDED:
+            account.used.add(subject)
+        elif entry.status is Status.NOT_REACHED and is_repetition(entry, campaign):
+            account.excused.add(subject)
+    return account
 
 
 def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None, unconfirmed: int) -> Iterator[Gap]:
@@ -42,6 +62,7 @@ def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None
     if unconfirmed:
         reason = NOT_REPLAYED if interruption else f"did not recur in {REPLAYS} replays"
         yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'failure')} {reason}")
+    yield from _find_early_end(campaign)
     yield from _find_missed_faults(campaign)
     yield from _find_untested_write(campaign)
     yield from campaign.gaps.values()
@@ -86,6 +107,15 @@ def _find_slow_retry(campaign: Campaign) -> Iterator[Gap]:
         fault = campaign.describe_faults(delays[slowest_s])
         problem = f"if {fault}, its retry takes {slowest_s:.0f} s, so other tests may have ended too early"
         yield Gap(GapKind.LIMIT, f"{problem}: use --patience {1.5 * slowest_s:.0f}", limit=Limit.SIZE)
+
+
+def _find_early_end(campaign: Campaign) -> Iterator[Gap]:
+    if cut_short := [entry for entry in campaign.ledger.entries.values() if entry.is_cut_short]:
+        first = cut_short[0]
+        assert first.passed
+        problem = f"an accepted problem has ended {format_count(len(cut_short), 'test')} early, such as `{first.case}`"
+        fix = "correct that problem, or omit its tests with --only"
+        yield Gap(GapKind.FAILED_WORK, f"{problem}, which was not checked from step {first.passed.ended_in_step} on: {fix}")
 
 
 def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:

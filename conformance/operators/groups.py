@@ -20,6 +20,7 @@ from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY
 from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import UNWATCHED, format_difference_value, format_harmful_denials
+from kubeproof.conformance.operators.properties import PROPERTIES
 from kubeproof.conformance.operators.states import format_field_path
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.campaign import CampaignEvent, FailureGroup
@@ -65,7 +66,9 @@ def _are_related(one: Entry, other: Entry) -> bool:
     if first.cause == second.cause == UNWATCHED:
         return True
     if first.property == second.property and (
-        read_signature(first) <= read_signature(second) or read_signature(second) <= read_signature(first)
+        first.property not in PROPERTIES
+        or read_signature(first) <= read_signature(second)
+        or read_signature(second) <= read_signature(first)
     ):
         return True
     sorts = [[*map(_classify_fault, entry.case.faults)] for entry in (one, other)]

@@ -58,6 +58,15 @@ class Pass(NamedTuple):
     """The delay of a retry for which not even the patience of a replay was enough."""
     is_event_refused: bool = False
     limits: Sequence[tuple[FaultLimit, FaultKind]] = ()
+    keys: Sequence[str] = ()
+    """The keys of its findings that `--accepted` lists."""
+    ended_in_step: int | None = None
+    """The step in which a finding with an excuse has ended it."""
+
+    @property
+    def has_excuse(self) -> bool:
+        """Whether it has passed only because its findings are accepted or known."""
+        return bool(self.accepted or self.hazards or self.keys)
 
 
 class Failure(NamedTuple):
@@ -94,6 +103,18 @@ class Entry:
     was_starved: bool = False
     passed: Pass | None = None
     failure: Failure | None = None
+
+    @property
+    def is_cut_short(self) -> bool:
+        """Whether it has passed, although a finding with an excuse has kept it from its last state."""
+        return self.passed is not None and self.passed.ended_in_step is not None
+
+    @property
+    def has_reached_end(self) -> bool:
+        """Whether the run that has decided it has taken all steps."""
+        if self.failure:
+            return self.failure.record.ending.reason == "completed"
+        return self.passed is not None and not self.is_cut_short
 
     @property
     def limits(self) -> Sequence[tuple[FaultLimit, FaultKind]]:

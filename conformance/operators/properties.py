@@ -17,6 +17,8 @@ from kubeproof.conformance.operators.harness.inputs import OF_LEADERSHIP, Fault,
 
 NO_EXIT = "no_exit"
 CONVERGES = "converges"
+STEPS_ACCEPTED = "steps_accepted"
+"""Only `conform` has it. For an operator, a rejected step violates `same_state`."""
 NO_NEWER_UID_DELETED = "no_newer_uid_deleted"
 SAME_STATE = "same_state"
 NO_EXTRA_CREATION = "no_extra_creation"

@@ -10,7 +10,6 @@ import shlex
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from importlib.util import find_spec
 from ipaddress import ip_address
 from pathlib import Path
@@ -21,7 +20,7 @@ from kubeproof.conformance.operators.campaign import RETRY_S, Campaign
 from kubeproof.conformance.operators.demands import account_for_images, account_for_plan, list_used_options
 from kubeproof.conformance.operators.effects import identify
 from kubeproof.conformance.operators.evidence import list_active_steps
-from kubeproof.conformance.operators.gaps import is_repetition, list_gaps
+from kubeproof.conformance.operators.gaps import account_for_tests, is_repetition, list_gaps
 from kubeproof.conformance.operators.groups import (
     account_for_group,
     cluster_by_cause,
@@ -45,7 +44,7 @@ from kubeproof.conformance.run.disk.files import write_atomically
 from kubeproof.conformance.run.disk.output_kinds import MARK
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.process.extras import format_install_command
-from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.run.results.details.campaign import (
     AcceptedEffect,
     CampaignDetails,
@@ -59,7 +58,6 @@ from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.results.verdict import Verdict
-from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, try_accept
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.run.text.english import format_count, join_with_and, shortened
 from kubeproof.conformance.run.text.terminal import escape
@@ -101,9 +99,8 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     except (LimitReached, WorkerLost) as reason:
         interruption = reason
     groups = []
-    account = Account()
-    failures = [_omit_accepted(campaign, members, account) for members in campaign.ledger.group_failures().values()]
-    for cluster in cluster_by_cause(filter(None, failures)):
+    account = account_for_tests(campaign)
+    for cluster in cluster_by_cause(campaign.ledger.group_failures().values()):
         group, *related = (_report_group(campaign, members) for members in cluster)
         group.related = related
         groups.append(group)
@@ -157,24 +154,6 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         violations=[_locate_violation(campaign, group) for group in violated],
     )
     return decision.make_result(campaign.plan.file, kind, details, message=message, seconds=time.perf_counter() - started)
-
-
-def _omit_accepted(campaign: Campaign, members: Sequence[Entry], account: Account) -> Sequence[Entry]:
-    """Return the tests of a confirmed group that have findings which `--accepted` lacks, with only those."""
-    if not is_accepting() or find_simplest(members).status is not Status.CONFIRMED:
-        return members
-    plan = Path(campaign.plan.file).stem
-    remaining = []
-    for member in members:
-        assert member.failure
-        new = [
-            finding
-            for finding in member.failure.findings
-            if not try_accept(finding._replace(excuse=None), account, make_key(finding, plan))
-        ]
-        if new:
-            remaining.append(replace(member, status=Status.CONFIRMED, failure=member.failure._replace(findings=new)))
-    return remaining
 
 
 def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:

@@ -128,7 +128,6 @@ class OperatorPresenter(Presenter[CampaignDetails]):
         yield note_unchecked(self.result)
 
     def list_counts(self) -> Iterator[str]:
-        yield format_count(self.details.tests, "test")
         if self.details.groups:
             yield f"{self.details.failed:,} failed"
         if release := format_release(self.result):

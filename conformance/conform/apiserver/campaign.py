@@ -36,6 +36,11 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraf
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import ORDERS_PROGRESS_SINCE, lacks_fix
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
+WRITES = "each form of write"
+RACES = "races of two writes"
+READS = "each form of read"
+LOAD = "concurrent clients"
+
 
 class Plan(NamedTuple):
     """What to test, and how. The fields are the options of the command."""
@@ -51,6 +56,11 @@ class Plan(NamedTuple):
     seed: int = 0
     timeout_s: float = 30
 
+    def list_phases(self) -> list[str]:
+        """Return the names of the phases. A fault is one phase, however many rounds it has."""
+        races = [RACES] if self.has_races else []
+        return [WRITES, *races, READS, LOAD, *map(_name_phase, (*self.faults, *self.commands))]
+
 
 @dataclass
 class Record:
@@ -62,6 +72,8 @@ class Record:
     versions: list[str] = field(default_factory=list)
     resources: Sequence[str] = ()
     faults: list[str] = field(default_factory=list)
+    finished: set[str] = field(default_factory=set)
+    """The phases that have come to their ends."""
     noticed: set[str] = field(default_factory=set)
     """The commands of `--custom-fault` whose effect a client has seen."""
     races: int = 0
@@ -91,6 +103,10 @@ def run_campaign(plan: Plan, limits: Limits, announce: Callable[[str], None]) ->
     except (Inconclusive, LimitReached, EtcdFailed, Failed) as obstacle:
         record.obstacle = explain_stop(obstacle, f"the test is incomplete: {obstacle}", GapKind.FAILED_WORK)
     return record
+
+
+def _name_phase(fault: str) -> str:
+    return f"the fault {fault}"
 
 
 def _set_up(plan: Plan, record: Record, limits: Limits, stack: ExitStack) -> Testbed:
@@ -137,31 +153,36 @@ class _Campaign(NamedTuple):
     def run(self) -> None:
         plan, bed, record, announce = self
         with bed.open_namespace("writes") as namespace:
-            announce("each form of write")
+            announce(WRITES)
             survey_writes(bed, record.survey, namespace)
+            record.finished.add(WRITES)
             if plan.has_races:
                 self._run_races(namespace)
+                record.finished.add(RACES)
         # One name is a prefix of the other, which a store's ranges must keep apart.
         with bed.open_namespace("load") as namespace, bed.open_namespace("load2") as neighbour:
-            announce("each form of read")
+            announce(READS)
             survey_reads(bed, record.survey, namespace)
             announce("each selector")
             for resource in bed.resources:
                 survey_selectors(bed, record.survey, resource, namespace)
             with run_load(bed, record.survey, (namespace, neighbour), str(plan.seed)):
-                announce("concurrent clients")
+                announce(LOAD)
                 probe_timeouts(bed, record.survey, namespace)
                 for number in range(plan.rounds):
                     bed.sleep(plan.seconds)
                     bed.finish_phase("among concurrent clients")
                     self._inject_faults(namespace, plan.seed + number)
-            announce("each form of read, again")
+            record.finished.update([LOAD, *map(_name_phase, record.faults)])
+            announce(f"{READS}, again")
             survey_reads(bed, record.survey, namespace)
+            record.finished.add(READS)
         if COMPACT_DELETION in plan.faults:
             announce(COMPACT_DELETION)
             with bed.open_namespace("compaction") as namespace:
                 faults.compact_deletion(self._choose_target(namespace, plan.seed), record.compacted)
             record.faults.append(COMPACT_DELETION)
+            record.finished.add(_name_phase(COMPACT_DELETION))
         bookmarked = {entry.resource for entry in record.journal.entries if entry.args.get("type") == "BOOKMARK"}
         for resource in bed.resources:
             if resource.name not in bookmarked and not bed.absences.has(resource.name, "watch"):

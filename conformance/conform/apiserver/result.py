@@ -22,6 +22,7 @@ from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.fault_commands import demand_effect
 from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.apiserver import ApiServerDetails, Guarantee, ShrunkViolation
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -47,6 +48,8 @@ def check_api_servers(
     account = assessment.make_account(forbidden)
     account.extend(account_for_forbidden(forbidden, record, account.checked))
     account.extend(Account(demands=[*map(demand_effect, plan.commands)], used={*map(demand_effect, record.noticed)}))
+    account.demands += [Demand(DemandKind.PHASE, name) for name in plan.list_phases()]
+    account.used.update(Demand(DemandKind.PHASE, name) for name in record.finished)
     decision = decide(account)
     rows = assessment.list_rows(decision)
     if out is None and runs and decision.verdict is not Verdict.HOLDS:

@@ -59,6 +59,7 @@ class Tally:
         self._expected: frozenset[Work] = frozenset()
         self._healthy_since = 0.0
         self._errors: Counter[tuple[str, str, int]] = Counter()
+        self._blamed: set[tuple[str, str, int, str]] = set()
         self._lock = Lock()
 
     def expect(self, work: Iterable[Work]) -> None:
@@ -110,7 +111,9 @@ class Tally:
         with self._lock:
             key = entry.server, entry.resource, response.code
             self._errors[key] += 1
-            if self._errors[key] == ATTEMPTS:
+            # Each verb gets a finding, or an accepted error of one would hide those of the others.
+            if self._errors[key] >= ATTEMPTS and (*key, request.verb) not in self._blamed:
+                self._blamed.add((*key, request.verb))
                 entry.require(form)
 
 

@@ -7,6 +7,7 @@ those of another. So if a pod that fits stays pending there, the plan runs again
 import threading
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
+from contextvars import copy_context
 from functools import partial
 from itertools import product
 from typing import NamedTuple
@@ -15,6 +16,7 @@ from kubeproof.conformance.conform.cluster.api import KINDS
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.failovers import Failover
 from kubeproof.conformance.conform.cluster.generating import choose_plans, draw_case, list_families
+from kubeproof.conformance.conform.cluster.keys import make_wide_key
 from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import CONTROLLERS, Case, load_cases, needs_own_nodes
 from kubeproof.conformance.conform.cluster.player import Pace, Played, play
@@ -36,7 +38,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.result import InvalidInput
-from kubeproof.conformance.run.settings.acceptance import try_accept
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, try_accept
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.objects.writes import KUBELET
@@ -87,7 +89,7 @@ class Campaign:
         self._limits = limits
         self._tell = tell
         self._survey = Survey(frozenset(), confines_pods=False)
-        self._confirmed: set[str] = set()
+        self._confirmed = {*get_accepted_keys()}
         self._lock = threading.Lock()
         self._deferred: list[Case] = []
         self._is_stuck = False
@@ -137,7 +139,7 @@ class Campaign:
     def _run_all[T](self, noun: str, tasks: Sequence[Callable[[], T]], jobs: int, keep: Callable[[T], None]) -> None:
         threads = ThreadPoolExecutor(jobs, "kubeproof-plan")
         try:
-            pending = {threads.submit(task) for task in tasks}
+            pending = {threads.submit(copy_context().run, task) for task in tasks}
             while pending:
                 show_progress(f"{len(tasks) - len(pending):,} of {len(tasks):,} {noun}, {len(self.examples):,} differences")
                 self._limits.check()
@@ -183,6 +185,9 @@ class Campaign:
         elif played.has_lost_unready_node:
             self.skipped[played.case.name] = "a cloud that keeps an unready node"
         keys = [key for key, finding in played.differences.items() if not try_accept(finding, Account(), key)]
+        # One example is enough for a difference that has another key in each plan.
+        shown = {make_wide_key(example.differences[key]) for key, example in self.examples.items()}
+        keys = [key for key in keys if key in self.examples or make_wide_key(played.differences[key]) not in shown]
         if new := [key for key in keys if key not in self.examples]:
             self._tell(f"the plan {played.case.name} has a difference: {played.differences[new[0]].property}")
         self.examples |= {key: self._find_shortest(key) for key in keys}

@@ -17,14 +17,14 @@ from kubeproof.conformance.conform.cluster.checker.checking import check_trace, 
 from kubeproof.conformance.conform.cluster.comparison.failovers import BACKOFF_S, DURABLE
 from kubeproof.conformance.conform.cluster.failovers import RECOVERY_PATIENCES, Canary, Failover
 from kubeproof.conformance.conform.cluster.interference import Interference
+from kubeproof.conformance.conform.cluster.keys import tie_to_plan
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.sandbox import Sandbox, Testbed, UntilStopped
 from kubeproof.conformance.conform.cluster.steps import furnish, take_step
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
-from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
 from kubeproof.conformance.operators.harness.control_plane.steps import describe_step
 from kubeproof.conformance.operators.harness.inputs import Step
-from kubeproof.conformance.operators.properties import CONVERGES
+from kubeproof.conformance.operators.properties import CONVERGES, STEPS_ACCEPTED
 from kubeproof.conformance.record.kubernetes.retries import UNAVAILABLE
 from kubeproof.conformance.run.process.fault_commands import demand_effect
 from kubeproof.conformance.run.results.decision import Account
@@ -32,7 +32,7 @@ from kubeproof.conformance.run.results.details.cluster import MeasuredOutage
 from kubeproof.conformance.run.results.features import NOT_IMPLEMENTED
 from kubeproof.conformance.run.results.findings import AnyFinding, Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import make_key
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     condition,
@@ -148,6 +148,8 @@ def play(bed: Testbed, survey: Survey, case: Case, pace: Pace, failover: Failove
         )
         for finding in account.findings
     ]
+    if is_accepting():
+        account.findings = [tie_to_plan(finding, case.name) for finding in account.findings]
     return Played(
         case,
         account,
@@ -353,8 +355,10 @@ class _Player:
                 checked_at = time.monotonic()
                 now = time.time()
                 findings = list_unmet(sandbox.trace, now, self._bed.release, UntilStopped(self._bed.stopped))
-                # An invariant would only repeat what a rule has found, and could not share its excuse.
-                findings = findings or [*self._check_invariants()]
+                # An invariant would only repeat what a rule has found, and could not share its excuse. But a finding
+                # that the user may accept must not hide it.
+                if not findings or is_accepting():
+                    findings += self._check_invariants()
                 unmet = set(map(make_key, findings))
                 if sandbox.is_current and (quiet_s >= self._choose_patience_s(unmet) or is_overdue):
                     if quiet_s < self._bed.patience_s:

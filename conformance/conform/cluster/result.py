@@ -20,11 +20,13 @@ from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
 from kubeproof.conformance.conform.cluster.inventory import list_stranded_pods, remove_all
+from kubeproof.conformance.conform.cluster.keys import make_wide_key
 from kubeproof.conformance.conform.cluster.lease import RunLease
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
 from kubeproof.conformance.conform.cluster.repeating import Sighting
 from kubeproof.conformance.conform.cluster.sandbox import Testbed
+from kubeproof.conformance.conform.cluster.subjects import account_for_components, account_for_plans
 from kubeproof.conformance.conform.cluster.survey import list_unserved
 from kubeproof.conformance.conform.cluster.trace import SYSTEM
 from kubeproof.conformance.conform.cluster.watches import Watches
@@ -43,11 +45,11 @@ from kubeproof.conformance.run.process.interruption import defer_signals
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.cluster import ClusterDetails, ClusterDifference
-from kubeproof.conformance.run.results.features import Feature, Support
+from kubeproof.conformance.run.results.features import Support
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import Header
-from kubeproof.conformance.run.settings.acceptance import omit_accepted, try_accept
+from kubeproof.conformance.run.settings.acceptance import make_key, omit_accepted, reject_wide_key, try_accept
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.run.text.progress import show_progress
@@ -142,9 +144,14 @@ def check_cluster(
     absent = {component: _explain_absence(component, bed) for component in sorted(campaign.absent)}
     requested = _list_requested(agenda, target)
     features = list_features(requested, played, doubts, accepted, absent, _list_unplayed(agenda, campaign) | hindered)
-    if not account.gaps:
-        account.gaps += _list_feature_gaps(features, requested, campaign.skipped)
+    silent = [component for component in absent if not list_unserved(component, served)]
+    wanted = [feature for feature in features if feature.support is not Support.ABSENT or _is_wanted(feature.name, agenda)]
+    account.extend(account_for_components(wanted, silent, requested, campaign.skipped))
+    account.extend(account_for_plans(agenda, played, campaign.skipped))
     account.extend(_account_for_demands(agenda, target, campaign))
+    for finding in (*account.findings, *(doubt.finding for doubt in doubts)):
+        if not finding.excuse:
+            reject_wide_key(make_wide_key(finding), make_key(finding))
     omit_accepted(account)
     decision = decide(account)
     folder = out or make_evidence_folder()
@@ -155,7 +162,7 @@ def check_cluster(
         plans=len(played),
         plan_steps=sum(len(run.commands) for run in played),
         features=features,
-        silent=[component for component in absent if not list_unserved(component, served)],
+        silent=silent,
         causes=[
             _describe(keys, campaign.examples, played, folder / f"difference-{number}", release)
             for number, keys in enumerate(campaign.group_differences(), 1)
@@ -214,24 +221,18 @@ def _list_unplayed(agenda: Agenda, campaign: Campaign) -> dict[str, str]:
 
 def _list_gaps(agenda: Agenda, played: Sequence[Played]) -> Iterator[Gap]:
     """Yield the work that was asked for, and that something absent has prevented."""
-    cut_short = {feature for run in played if run.lack or run.has_lost_unready_node for feature in run.case.features}
     if all(run.lack for run in played):
         yield Gap(GapKind.UNCHECKED, "no plan has run, since each needs something that is absent")
-    elif cut_short and all(cut_short.issuperset(run.case.features) for run in played):
-        yield Gap(GapKind.FAILED_WORK, "no feature was tested completely, since a plan of each one has ended early")
     elif untried := sorted(agenda.failovers.keys() - {run.outage.name for run in played if run.outage}):
         yield Gap(GapKind.FAILED_WORK, f"no plan has come to the failover {join_names(untried)}", (RECOVERS,))
 
 
 def _account_for_demands(agenda: Agenda, target: Target, campaign: Campaign) -> Account:
-    """Return the plans, families, failovers and the scheduler that the user has named. Unlike defaults, none may be absent."""
+    """Return the families, failovers, images and the scheduler that the user has named. Unlike defaults, none may be absent."""
     finished = [run.case for run in campaign.played if not run.lack]
-    account = Account(used={Demand(DemandKind.FILE, case.name) for case in finished})
-    account.used.update(demand_family(case.generated.family) for case in finished if case.generated)
+    account = Account(used={demand_family(case.generated.family) for case in finished if case.generated})
     if not agenda.is_default:
         for case in agenda.cases:
-            problem = f"the plan {case.name} has not run to its end, since it needs {campaign.skipped.get(case.name)}"
-            account.demands.append(Demand(DemandKind.FILE, case.name, problem, "provide that, or omit the plan"))
             account.demands += _list_unused_images(case, campaign.played)
     account.demands += map(demand_family, agenda.families)
     account.demands += map(demand_effect, agenda.failovers)
@@ -257,15 +258,6 @@ def _list_requested(agenda: Agenda, target: Target) -> Sequence[Case]:
     if agenda.is_default and target.image:
         return [case for case in agenda.cases if not case.needs_own_nodes]
     return agenda.cases
-
-
-def _list_feature_gaps(features: Sequence[Feature], cases: Sequence[Case], skipped: Mapping[str, str]) -> Iterator[Gap]:
-    """Yield a gap for each feature that the table shows as unknown, so that no such table belongs to a pass."""
-    for feature in features:
-        if feature.support is Support.UNKNOWN:
-            plans = sorted({case.name for case in cases if feature.name in case.features and case.name in skipped})
-            reason = f"the plan {plans[0]} needs {skipped[plans[0]]}" if plans else feature.detail
-            yield Gap(GapKind.UNCHECKED, f"{feature.name} was not tested completely: {reason}", properties=())
 
 
 def _make_gap(doubt: Sighting) -> Gap:

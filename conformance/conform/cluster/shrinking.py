@@ -8,8 +8,7 @@ from kubeproof.conformance.conform.cluster.isolation import find_obstacle
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import INVARIANTS, Played
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
-from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
-from kubeproof.conformance.operators.properties import CONVERGES
+from kubeproof.conformance.operators.properties import CONVERGES, STEPS_ACCEPTED
 
 BUDGET_S = 45
 UNSHRINKABLE = (INVARIANTS, STEPS_ACCEPTED, CONVERGES)

@@ -81,6 +81,11 @@ class Campaign:
         self._running: dict[asyncio.Task[Trace], tuple[Test, Scene]] = {}
         self._pings: asyncio.Future[Pings | None] | None = None
 
+    @property
+    def unfinished(self) -> list[str]:
+        """The names of the tests that a limit has kept from their ends."""
+        return [test.name for test in (*self._queue, *(test for test, _ in self._running.values()))]
+
     async def run(self) -> None:
         """Run all tests, until a limit is reached. Raises InvalidInput if the command is no driver."""
         self._queue.append(scripts.FIRST)
@@ -88,9 +93,7 @@ class Campaign:
             await self._supervise()
             await self._consider_pings()
         except LimitReached as limit:
-            self.gaps.append(
-                Gap(GapKind.LIMIT, f"{limit}, with {len(self._queue) + len(self._running)} tests to go", limit=limit.limit)
-            )
+            self.gaps.append(Gap(GapKind.LIMIT, f"{limit}, with {len(self.unfinished)} tests to go", limit=limit.limit))
             self._withhold_blame()
         finally:
             tasks: list[asyncio.Future[Any]] = [*self._running]

@@ -29,17 +29,20 @@ from kubeproof.conformance.run.disk.outputs import make_evidence_folder
 from kubeproof.conformance.run.disk.replacing import Output, require_replaceable
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.elector import ElectorDetails, ElectorFinding, ElectorTest
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
-from kubeproof.conformance.run.settings.acceptance import make_key, try_accept
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key, note_tested, reject_wide_key, try_accept
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.serve.credentials import generate_certificate
-from kubeproof.conformance.systems.election.trace.checking import list_hazardous
+from kubeproof.conformance.systems.election.trace.checking import LEADS, list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
 
 KIND = "conform"
 HAZARD = "hazard"
+IN_TEST = " in the test "
 SPARE_BYTES = 1 << 30
 """No further test starts while less memory is available."""
 
@@ -87,6 +90,7 @@ def build_result(subject: str, campaign: Campaign, out: Path | None, seconds: fl
     account.findings += [finding for group in groups.values() for finding, _ in group]
     account.outside |= list_hazardous(account)
     account.extend(account_for_demands(plan, [test.trace for test in tests]))
+    account.extend(_account_for_tests(campaign))
     decision = decide(account)
     if out is None and tests and decision.verdict is not Verdict.HOLDS:
         out = make_evidence_folder()
@@ -128,9 +132,42 @@ def _omit_accepted(groups: Mapping[str, Sequence[Occurrence]], account: Account)
     remaining: dict[str, list[Occurrence]] = {}
     for code, group in groups.items():
         for occurrence in group:
-            if not try_accept(occurrence.finding, account, make_key(occurrence.finding)):
+            key = _make_key(*occurrence)
+            if not occurrence.finding.excuse:
+                reject_wide_key(make_key(occurrence.finding), key)
+            if not try_accept(occurrence.finding, account, key):
                 remaining.setdefault(code, []).append(occurrence)
     return remaining
+
+
+def _make_key(finding: AnyFinding, trace: Trace) -> str:
+    """Several mistakes look like one cause in a trace, so a key accepts its cause only in the test that has shown it."""
+    return make_key(finding) + IN_TEST + trace.options.test
+
+
+def _account_for_tests(campaign: Campaign) -> Account:
+    """Return the tests as the subjects of the claim, and note which accepted keys they would have shown."""
+    account = Account(demands=[*map(_demand_test, campaign.unfinished)])
+    whole: set[str] = set()
+    for name, (trace, own, _) in campaign.tests.items():
+        subject = _demand_test(name, trace.events[-1].args.text)
+        account.demands.append(subject)
+        if any(not finding.excuse and _make_key(finding, trace) not in get_accepted_keys() for finding in own.findings):
+            account.used.add(subject)
+        # Nothing can follow if the driver never becomes leader, but any other obstacle leaves a part of the script untested.
+        if own.gaps or (trace.events[-1].args.text and all(finding.property != LEADS for finding in own.findings)):
+            continue
+        if not trace.events[-1].args.text:
+            whole.add(name)
+        if subject not in account.used:
+            (account.excused if own.findings else account.used).add(subject)
+    note_tested(lambda key: key.partition(IN_TEST)[2] in whole)
+    return account
+
+
+def _demand_test(name: str, obstacle: str = "") -> Demand:
+    problem = f"the test {name} did not finish" + (f", since {obstacle}" if obstacle else "")
+    return Demand(DemandKind.CASE, name, problem, "correct the difference that ends it, or omit it with --only")
 
 
 def _state_outcome(account: Account) -> tuple[str, str]:

@@ -6,14 +6,16 @@ from kubeproof.conformance.conform.forbidding import can_provoke, demand_hazard
 from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign
 from kubeproof.conformance.conform.generated.excusing import EXCUSES
 from kubeproof.conformance.conform.generated.plan import demand_family
-from kubeproof.conformance.conform.generated.trial import REPLAYS
+from kubeproof.conformance.conform.generated.trial import DRAWS, REPLAYS
+from kubeproof.conformance.conform.keys import Keys
 from kubeproof.conformance.conform.known_flaws.hazards.conditions import list_conditions
 from kubeproof.conformance.operators.demands import list_used_options
 from kubeproof.conformance.operators.ledger import NO_FAULT
 from kubeproof.conformance.operators.properties import CONVERGES, NO_EXIT
 from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import try_accept
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.rules.checker import load_all_rules
 
@@ -27,8 +29,8 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
     for trial in campaign.trials:
         account.findings += trial.excused
         account.outside |= trial.unchecked
-        for key, finding in trial.by_key.items():
-            try_accept(finding, account, key)
+        for key, finding in trial.keyed:
+            Keys(get_accepted_keys(), trial.plan.family).report(finding, key, account)
         account.outside |= dict.fromkeys(sorted(trial.shared), "the baseline violates it too")
     # A sample that happens to miss a flaw of the release does not make its property hold.
     for excuse in EXCUSES:
@@ -36,7 +38,29 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
             is_tolerated = name not in campaign.subject.forbidden and excuse.releases.include(campaign.runner.own_release)
             if is_tolerated and name in account.checked:
                 account.outside.setdefault(name, f"Kubernetes does not guarantee it: {excuse.effect}")
+    account.extend(account_for_tests(campaign))
     account.extend(_account_for_demands(campaign))
+    return account
+
+
+def account_for_tests(campaign: GeneratedCampaign) -> Account:
+    """Return the tests as the subjects of the claim.
+
+    A test with a fault repeats a plan that has passed. So it has an excuse if the component has broken a tie in another way, and
+    never sent the request for the fault, or if the fault has provoked a known bug.
+    """
+    account = Account(demands=[Demand(DemandKind.CASE, name) for name in campaign.started])
+    for trial in campaign.trials:
+        subject = Demand(DemandKind.CASE, str(trial.plan))
+        if trial.is_cut_short and not trial.suspicion and (trial.shared or not trial.plan.faults):
+            cause = "a known bug, an accepted difference or a failure that the baseline shares"
+            where = "the test" if trial.plan.faults else f"each of {DRAWS} draws of"
+            reason = f"{cause} has ended {where} `{trial.plan}` early: correct it, or select other families with --family"
+            account.gaps = account.gaps or [Gap(GapKind.FAILED_WORK, reason)]
+        elif not trial.suspicion and (trial.excused or trial.shared or trial.keyed or not trial.is_reached):
+            account.excused.add(subject)
+        else:
+            account.used.add(subject)
     return account
 
 

@@ -4,8 +4,8 @@ One bug fails many plans. Failures form a `Group` if they violate the same prope
 the first confirmed one of a group is shrunk while the other plans go on.
 
 A plan has up to ten steps, each of which is a change that the API server accepts. It omits fields that the release lacks, and
-it ends at its first violation. The seed decides the steps, but a real component breaks ties at random, so two runs with one
-seed can differ.
+it ends at its first violation. If that has an excuse, the plan is drawn anew. The seed decides the steps, but a real component
+breaks ties at random, so two runs with one seed can differ.
 
 There is one test with a fault for every three plans, so 300 plans are followed by 100 such tests. Each repeats a plan that has
 passed.
@@ -83,6 +83,8 @@ class GeneratedCampaign:
         self.trials: list[Trial] = []
         self.groups: dict[tuple[Symptom, str], Group] = {}
         self.unsupported: list[Family] = []
+        self.started: list[str] = []
+        """The names of the tests so far. A user may ask for millions of plans, and leave the end to a limit."""
         self.runs = 0
         self.processor_s = 0.0
         self._limits = limits
@@ -169,7 +171,11 @@ class GeneratedCampaign:
         waiting = iter(plans)
 
         def take_task() -> GeneratedPlan | Suspicion | None:
-            return self._unshrunk.popleft() if self._unshrunk else next(waiting, None)
+            if self._unshrunk:
+                return self._unshrunk.popleft()
+            if plan := next(waiting, None):
+                self.started.append(str(plan))
+            return plan
 
         workers = Processes(self.options.jobs or TESTS_PER_PROCESSOR_MAX * available_processors())
         for trial in workers.map_unordered(self._investigator, iter(take_task, None), self._limits.check):

@@ -13,11 +13,11 @@ from collections.abc import Mapping, Sequence
 from kubeproof.conformance.conform.known_flaws.bugs import KNOWN_BUGS
 from kubeproof.conformance.conform.known_flaws.hazards.general import HAZARDS
 from kubeproof.conformance.conform.known_flaws.scene import Scene, excuse_findings
-from kubeproof.conformance.conform.tester import STEPS_ACCEPTED, list_findings
+from kubeproof.conformance.conform.tester import list_findings
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import Operator
 from kubeproof.conformance.operators.harness.record import Key, Record
-from kubeproof.conformance.operators.properties import CONVERGES
+from kubeproof.conformance.operators.properties import CONVERGES, STEPS_ACCEPTED
 from kubeproof.conformance.run.results.findings import Excuse
 from kubeproof.impl.apiserver.strategy import Object
 

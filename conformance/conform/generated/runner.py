@@ -21,6 +21,7 @@ from kubeproof.conformance.conform.generated.excusing import REWRITES_MAX, check
 from kubeproof.conformance.conform.generated.grammar import Family, build_strategy, load_families
 from kubeproof.conformance.conform.generated.moves import MoveChooser
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
+from kubeproof.conformance.conform.keys import Keys
 from kubeproof.conformance.conform.known_flaws.scene import identify_release
 from kubeproof.conformance.conform.reference import is_modelled, make_reference_command
 from kubeproof.conformance.conform.tester import add_refinement
@@ -33,13 +34,14 @@ from kubeproof.conformance.operators.harness.replicas.rollout import ALONE
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.leadership import choose_rollout
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.operators.plan import parse_plan
 from kubeproof.conformance.operators.properties import CONVERGES
 from kubeproof.conformance.operators.tester import become_worker
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.findings import Version
 from kubeproof.conformance.run.results.result import InvalidInput
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, has_key
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys
 from kubeproof.conformance.run.settings.releases import ReleaseChoice, choose_release
 from kubeproof.conformance.workers.processes import Processes
 from kubeproof.impl.apiserver.strategy import Object
@@ -57,6 +59,8 @@ class Run(NamedTuple):
     record: Record
     findings: Sequence[Effect]
     differences: Sequence[str]
+    is_cut_short: bool = False
+    """Whether a finding has ended it before its last state. A rejected step has not, since a fault may rightly cause that."""
 
 
 class Runner:
@@ -126,6 +130,7 @@ class Runner:
         test = OperatorTest(plan.faults, "forward", plan.seed, patience_s, timer_s=get_batching_s(family.replaces))
         test = self._rollout.apply(test)
         harness = self._load(operator, plan)
+        is_cut_short = False
         if plan.moves:
             record = harness.run(test, _StepMonitor())
         else:
@@ -133,6 +138,8 @@ class Runner:
             record = harness.run(test, _StepMonitor(), choose=chooser.choose_step)
             plan = plan._replace(moves=tuple(chooser.moves))
             operator = self._make_operator(plan)
+            is_cut_short = bool(record.rule_findings) and len(plan.moves) < STEPS
+        is_cut_short |= record.ending.reason not in ("completed", "step-rejected")
         if record.ending.reason == "invariant":
             problem = f"{record.title} writes {record.writes[-1].key} more than {REWRITES_MAX} times in one step"
             record = record._replace(ending=Ending("no-convergence", record.ending.step, problem))
@@ -142,12 +149,12 @@ class Runner:
             # Another release differs in most plans, and each search for an explanation that fails takes seconds.
             record = record._replace(unchecked_rules={**record.unchecked_rules, EXPLAINED: NOT_MODELLED})
         elif has_reference(operator):
-            is_accepted = partial(has_key, self._accepted, plan.family)
+            is_accepted = partial(Keys(self._accepted, plan.family).accepts, faults=list_triggered_faults(record), moment="")
             record, differences = explain_record(
                 record, self.release, self.subject.custom, self.subject.command, is_modelled=True, is_accepted=is_accepted
             )
         findings = check_record(operator, harness.objects, record)
-        return Run(plan, operator, harness.objects, record._replace(journal=()), findings, differences)
+        return Run(plan, operator, harness.objects, record._replace(journal=()), findings, differences, is_cut_short)
 
     def close(self) -> None:
         """Remove the files of the harness. A worker leaves that to the harness's watchdog."""

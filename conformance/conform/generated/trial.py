@@ -7,23 +7,28 @@ gets a `Trial` that needs no further run. Only shrinking is a task of its own, s
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from random import Random
 from typing import NamedTuple
 
+from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.generated.faults import Opportunity, list_opportunities
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
+from kubeproof.conformance.conform.keys import Keys
 from kubeproof.conformance.operators.campaign import REPLAY_PATIENCE
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import FaultKind
 from kubeproof.conformance.operators.harness.record import FaultLimit
 from kubeproof.conformance.operators.oracles import list_triggered_faults
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key
 
 REPLAYS = 4
 """A failure may need a tie that the component breaks at random."""
+DRAWS = 10
+"""A plan that ends at a finding with an excuse has not tested what follows, so it is drawn anew, up to so many times in all."""
 
 
 class Suspicion(NamedTuple):
@@ -46,6 +51,8 @@ class Trial:
     plan: GeneratedPlan
     is_reached: bool = True
     """Whether its fault has happened, if it has one."""
+    is_cut_short: bool = False
+    """Whether a finding has ended its last run early."""
     has_standby: bool = False
     limits: Sequence[tuple[FaultLimit, FaultKind]] = ()
     suspicion: Suspicion | None = None
@@ -55,8 +62,8 @@ class Trial:
     """The properties that the baseline violates in the same way."""
     suspected: set[str] = field(default_factory=set)
     """The properties of all other findings, of which only one is pursued."""
-    by_key: dict[str, Effect] = field(default_factory=dict)
-    """Those findings and the accepted ones, by their keys for `--accepted`."""
+    keyed: list[tuple[str | None, Effect]] = field(default_factory=list)
+    """Those findings and the accepted ones, each after its key for `--accepted`."""
     gaps: Sequence[Gap] = ()
     checked: frozenset[str] = frozenset()
     unchecked: Mapping[str, str] = field(default_factory=dict)
@@ -77,6 +84,7 @@ class Investigator:
         self._baseline = baseline
         self._patience_s = patience_s
         self._accepted = get_accepted_keys()
+        self._is_accepting = is_accepting()
         self._runs = 0
 
     def __call__(self, task: GeneratedPlan | Suspicion) -> Trial:
@@ -96,43 +104,52 @@ class Investigator:
         return runner.run(plan, self._patience_s * (REPLAY_PATIENCE if is_patient else 1))
 
     def _test(self, plan: GeneratedPlan) -> Trial:
-        run = self._run(self._runner, plan)
+        trial = Trial(plan)
+        for _ in range(DRAWS):
+            self._add_run(self._run(self._runner, plan), trial)
+            # With `--accepted`, the keys of the later draws must be found now, since the next run will come to them.
+            is_decided = bool(trial.unserved) or (trial.suspicion is not None and not self._is_accepting)
+            if plan.moves or is_decided or not trial.is_cut_short:
+                break
+            plan = plan._replace(seed=Random(plan.seed).getrandbits(48))
+        return trial
+
+    def _add_run(self, run: Run, trial: Trial) -> None:
+        """Add to a trial what a run of its plan has shown."""
         record = run.record
-        is_reached = list_triggered_faults(record) == plan.faults
-        if not is_reached and plan.faults[0].kind == "upgrade":
-            return Trial(run.plan, is_reached)  # Only the older version has run.
-        trial = Trial(
-            run.plan,
-            is_reached,
-            has_standby=record.has_standby,
-            limits=record.limits,
-            gaps=record.gaps,
-            checked=record.checked_rules,
-            unchecked=record.unchecked_rules,
-            differences=run.differences,
-            writes=sum(write.point is not None for write in record.writes),
-        )
+        faults = run.plan.faults
+        trial.plan = run.plan
+        trial.is_reached = list_triggered_faults(record) == faults
+        if not trial.is_reached and faults[0].kind == "upgrade":
+            return  # Only the older version has run.
+        trial.is_cut_short = run.is_cut_short
+        trial.has_standby = record.has_standby
+        trial.limits = record.limits
+        trial.gaps = [*trial.gaps, *record.gaps]
+        trial.checked |= record.checked_rules
+        trial.unchecked = {**trial.unchecked, **record.unchecked_rules}
+        trial.differences = [*dict.fromkeys((*trial.differences, *run.differences))]
+        trial.writes += sum(write.point is not None for write in record.writes)
         if run.findings and record.unserved:
             trial.unserved = record.unserved
-            return trial
-        if not run.findings and not plan.faults:
+            return
+        if not run.findings and not faults:
             trial.opportunities = list_opportunities(run.operator, record)
         distinct: dict[object, Effect] = {}
         for finding in run.findings:
-            distinct.setdefault((_classify(finding), make_key(finding, plan.family) in self._accepted, finding.step), finding)
+            distinct.setdefault((_classify(finding), finding.step), finding)
         for finding in distinct.values():
             self._investigate(finding, run, trial)
-        return trial
 
     def _investigate(self, finding: Effect, run: Run, trial: Trial) -> None:
         """Add to a trial what one of its findings means."""
         if finding.excuse and finding.property not in self._runner.subject.forbidden:
             trial.excused.append(finding._replace(evidence=()))
             return
-        key = make_key(finding, run.plan.family)
+        key = self._name(finding, run)
         violation = finding._replace(evidence=(), excuse=None)
         if key in self._accepted:
-            trial.by_key[key] = violation
+            trial.keyed.append((key, violation))
             return
         reason = explain_by_flags(self._runner.subject.command, run.operator.replaces, finding.property)
         if reason and not (run.plan.faults or self._baseline):
@@ -146,7 +163,14 @@ class Investigator:
                 return
             trial.suspicion = self._confirm(suspicion) or suspicion
         trial.suspected.add(finding.property)
-        trial.by_key[key] = violation
+        trial.keyed.append((key, violation))
+
+    def _name(self, finding: Effect, run: Run) -> str | None:
+        """Return the key of a finding. The move that has provoked it is its cause, unless it names the fields of a write."""
+        moment = ""
+        if finding.step and finding.property != EXPLAINED:
+            moment = f" after {run.plan.moves[finding.step - 1].name}"
+        return Keys(self._accepted, run.plan.family).name(finding, list_triggered_faults(run.record), moment)
 
     def _find_again(self, suspicion: Suspicion, run: Run, since: int = 0) -> Suspicion | None:
         """Return the same violation in another run, from the step `since` on."""
@@ -194,9 +218,9 @@ class Investigator:
         return suspicion
 
 
-def _classify(finding: Effect) -> tuple[str, str, str | None]:
+def _classify(finding: Effect) -> tuple[str, str | None]:
     """Return what a finding keeps in another run, where a tie or a generated name may give it another object."""
-    return finding.property, finding.code, finding.excuse.id if finding.excuse else None
+    return make_key(finding), finding.excuse.id if finding.excuse else None
 
 
 def measure_processor_s() -> float:

@@ -48,7 +48,14 @@ from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.store import StoreFault, StoreMoment
 from kubeproof.conformance.run.results.findings import AnyFinding, Finding, Version, apply_excuses
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key, omit_accepted
+from kubeproof.conformance.run.settings.acceptance import (
+    get_accepted_keys,
+    is_accepting,
+    make_key,
+    note_tested,
+    omit_accepted,
+    reject_wide_key,
+)
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.etcd.histories.subjects import LINEARIZABLE
@@ -58,6 +65,7 @@ CLIENTS_PER_MEMBER = 2
 """With fewer, a member that is paused would leave the others without concurrent requests."""
 INTERRUPTED = "the test was interrupted"
 ACROSS_FAULT = "across a fault"
+AFTER_FAULT = "after a fault"
 _BY_ID = {need.id: need for need in (*NEEDS, *COMPACTION_NEEDS, *EXTRAS)}
 _GROUP_OF = {id_: group for group in MOSTLY_WAITING for id_ in group}
 
@@ -124,6 +132,8 @@ class Campaign:
         self._last_fault = ""
         self._work = Account()
         """All that the current fault has shown of the needs."""
+        self._keys_without_fault = {*get_accepted_keys()}
+        """The keys of the differences that need no fault, as far as that is known."""
 
     def run(self) -> None:
         """Run all checks and faults. Raises InvalidInput if the command of a fault fails."""
@@ -240,21 +250,7 @@ class Campaign:
     def _add_findings(self, findings: Iterable[AnyFinding]) -> None:
         """Add the violations in a history, each to its need, even if `--only` has not selected that."""
         for finding in findings:
-            is_covered = self._accepts_whole(finding.property) and make_key(finding) not in get_accepted_keys()
-            keyed = finding._replace(code="", variant="") if is_covered else finding
-            self._add(_BY_ID[finding.property], Account(findings=[keyed]), "")
-
-    def _accepts_whole(self, id_: str) -> bool:
-        """Whether the bare id of a need accepts all its violations in a history.
-
-        Files from before histories had keys rely on that. They are for one endpoint without faults, so it reaches no further.
-        """
-        return len(self._versions) == 1 and not self._phase and id_ in get_accepted_keys()
-
-    def _identify(self, finding: AnyFinding) -> str | None:
-        """All operations that cannot be linearized would share one key, so no update may add it."""
-        key = make_key(finding)
-        return key if key != LINEARIZABLE or self._accepts_whole(LINEARIZABLE) else None
+            self._add(_BY_ID[finding.property], Account(findings=[finding]), "")
 
     def _doubt(self, reason: str) -> None:
         self.gaps.append(Gap(GapKind.FAILED_WORK, shortened(reason), ()))
@@ -300,7 +296,16 @@ class Campaign:
         accounts = run_together(tasks, [probe for _, probe in checks]) if len(tasks) > 1 else [task() for task in tasks]
         for (need, probe), account in zip(checks, accounts, strict=True):
             self.rows[need.id].attempts += probe.attempts
+            account.findings = [*map(self._tell_fault, account.findings)]
+            if need.id in account.checked and need.id not in RACES | NOT_REPEATED:  # These fail only by chance.
+                note_tested(partial(_is_key_of, need.id, probe.compared))
             self._add_check(need, probe, account)
+
+    def _tell_fault(self, finding: AnyFinding) -> AnyFinding:
+        """Give the damage of a fault a key of its own, which accepts no failure without one."""
+        if not self._last_fault:
+            self._keys_without_fault.add(make_key(finding))
+        return finding if make_key(finding) in self._keys_without_fault else finding._replace(variant=AFTER_FAULT)
 
     def _is_open(self, need: Need) -> bool:
         """Whether more work could change the result. A violation may take a timeout, and only its key would be news."""
@@ -314,6 +319,7 @@ class Campaign:
         prefix = f"{self._prefix}{len(self.probes)}/{name}/"
         self.probes.append(Probe(members, prefix, self._options.timeout_s, self._limits, race_s, self._versions[members[0]]))
         self.probes[-1].last_fault = self._last_fault
+        self.probes[-1].goes_on = is_accepting()
         return self.probes[-1]
 
     def _add_check(self, need: Need, probe: Probe, account: Account) -> None:
@@ -328,9 +334,21 @@ class Campaign:
             # The reason of a limit of the whole run stays the same for all needs.
             account.gaps = [gap if gap.limit else gap._replace(reason=f"{context}: {gap.reason}") for gap in account.gaps]
         if need not in EXTRAS:
-            omit_accepted(account, self._identify)
+            omit_accepted(account, _identify)
         self.rows.setdefault(need.id, Row(need)).account.extend(account)
         self._work.extend(account)
+
+
+def _identify(finding: AnyFinding) -> str | None:
+    """Return the key of a finding. One without a code has ended its check, or cannot be linearized, so it cannot be accepted."""
+    key = make_key(finding) if finding.code else None
+    reject_wide_key(f"{finding.property}: {ACROSS_FAULT}" if finding.variant == ACROSS_FAULT else finding.property, key)
+    return key
+
+
+def _is_key_of(id_: str, codes: Iterable[str], key: str) -> bool:
+    """Whether a key is about one of these comparisons of a need, and needs no fault."""
+    return not key.endswith((ACROSS_FAULT, AFTER_FAULT)) and any(key.startswith(f"{id_}: {code}") for code in codes)
 
 
 def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:
@@ -363,4 +381,7 @@ def _attempt(id_: str, probe: Probe, check: Callable[[], object]) -> Account:
             account.findings.append(Finding(id_, message, objects=(probe.prefix,)))
     else:
         account.checked.append(id_)
+    distinct = {difference.code: difference for difference in reversed(probe.differences)}
+    probe.differences.clear()
+    account.findings[:0] = [Finding(id_, shortened(str(distinct[code])), code, (probe.prefix,)) for code in reversed(distinct)]
     return account

@@ -21,8 +21,6 @@ from kubeproof.conformance.conform.store.probe import (
     Probe,
     Undecided,
     Verification,
-    Violated,
-    expect,
 )
 from kubeproof.conformance.conform.store.watch import Compacted, Watch, WatchStream, open_watch
 from kubeproof.conformance.conform.store.writes import decode_conflict
@@ -53,18 +51,19 @@ def check_compaction_key(probe: Probe) -> None:
             raise
         _check_real_key(probe)
         return
-    expect("success of the transaction that expects version 0 of an absent key", True, first.succeeded)
-    expect("success of the transaction that expects version 1", True, probe.call(_make_claim(key, 1, b"2")).succeeded)
+    probe.expect("success of the transaction that expects version 0 of an absent key", True, first.succeeded)
+    probe.expect("success of the transaction that expects version 1", True, probe.call(_make_claim(key, 1, b"2")).succeeded)
     stale = probe.call(_make_claim(key, 1, b"3"))
-    expect("success of the transaction that expects the stale version 1", False, stale.succeeded)
-    expect("values that the failed transaction has read", [b"2"], [entry.value for entry in decode_conflict(probe, stale)])
-    expect("version that the failed transaction has read", 2, stale.responses[0].kvs[0].version)
+    probe.expect("success of the transaction that expects the stale version 1", False, stale.succeeded)
+    probe.expect("values that the failed transaction has read", [b"2"], [entry.value for entry in decode_conflict(probe, stale)])
+    for pair in stale.responses[0].kvs:
+        probe.expect("version that the failed transaction has read", 2, pair.version)
 
 
 def _check_real_key(probe: Probe) -> None:
     """Try the transaction on the API servers' own key, the only one with versions in kine. Version -1 makes it write nothing."""
     response = probe.call(_make_claim(COMPACTION_KEY, -1, b"0"))
-    expect("success of the transaction that expects version -1 of compact_rev_key", False, response.succeeded)
+    probe.expect("success of the transaction that expects version -1 of compact_rev_key", False, response.succeeded)
     decode_conflict(probe, response)
 
 
@@ -105,9 +104,9 @@ def _expect_reads(probe: Probe, discarded: Sequence[int], revision: int, is_comp
     try:
         probe.expect_state(f"at revision {revision}, at which the store was compacted", revision=revision)
     except Failed as failure:
-        if str(failure) == COMPACTED:
-            raise Violated(f"revision {revision} cannot be read after a compaction at {revision}, which must keep it") from None
-        raise
+        if str(failure) != COMPACTED:
+            raise
+        probe.require(False, f"revision {revision} cannot be read after a compaction at {revision}, which must keep it")
     single_keys = [(name, discarded[0]) for name in ("pods/updated", "pods/deleted")]
     for name, past in [*((COLLECTION, past) for past in discarded), *single_keys]:
         try:
@@ -179,8 +178,9 @@ def _expect_ended_or_complete(probe: Probe, watches: Sequence[Watch]) -> None:
     for watch in watches:
         watch.may_end = True
     try:
-        for watch in watches:
-            watch.expect_changes()
+        is_patient = True
+        for watch in watches:  # They share a stream, so one timeout is enough for all.
+            is_patient = watch.expect_changes(is_patient=is_patient) and is_patient
     except Failed:
         probe.read("health")
         for watch in watches:

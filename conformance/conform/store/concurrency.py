@@ -15,12 +15,10 @@ from kubeproof.conformance.conform.store.probe import (
     Probe,
     Stopped,
     Undecided,
-    expect,
-    expect_same,
+    Violated,
     get_revision,
 )
 from kubeproof.conformance.conform.store.writes import decode_conflict
-from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.impl.store.requests import TxnResponse
 
@@ -46,11 +44,12 @@ def _race(probe: Probe, name: str, expected: int | None) -> int:
     responses = probe.run_clients(partial(_compete, probe, name, expected, Barrier(CLIENTS)))
     what = f"{CLIENTS} concurrent {'creations' if expected is None else 'updates'} of {name}"
     winners = [Entry(name, value, get_revision(response)) for value, response in responses if response.succeeded]
-    expect(f"successes among {what}", 1, len(winners))
-    expect_same(f"read after {what}", winners, probe.read(name).entries)
+    if len(winners) != 1:
+        raise Violated(f"successes among {what}: expected 1, got {len(winners)}")
+    probe.expect_same(f"read after {what}", winners, probe.read(name).entries)
     for _, response in responses:
         if expected is not None and not response.succeeded:
-            expect_same(f"object in the response to a loser of {what}", winners, decode_conflict(probe, response))
+            probe.expect_same(f"object in the response to a loser of {what}", winners, decode_conflict(probe, response))
     return winners[0].revision
 
 
@@ -84,7 +83,7 @@ def _check_history(probe: Probe, round_: int, succeeded: set[str]) -> None:
     findings, doubt, exchanges = history.check()
     probe.findings += findings
     # A difference that the user may accept must not end the race, since it would hide a rarer one.
-    if any(not (finding.code and is_accepting()) for finding in findings):
+    if any(not (finding.code and probe.goes_on) for finding in findings):
         raise Stopped
     for error in history.list_errors():
         raise error

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, Verification, expect, expect_same, show_value
+from kubeproof.conformance.conform.store.probe import ADDED, COLLECTION, Probe, Verification, show_value
 from kubeproof.conformance.conform.store.reads import NEIGHBOURS
 from kubeproof.conformance.conform.store.watch import Canceled, Watch, WatchStream, open_watch
 from kubeproof.conformance.record.etcd.client import Failed
@@ -61,9 +61,9 @@ def _expect_previous_values(probe: Probe, watch: Watch) -> None:
     watch.expect_changes()
     for change, previous in zip(watch.changes, watch.previous_values, strict=True):
         if change.type != ADDED:
-            [before] = probe.compute_state(change.name, change.revision - 1)
             got = "none" if previous is None else show_value(previous)
-            expect(f"previous value in the event {change}", show_value(before.value), got)
+            for before in probe.compute_state(change.name, change.revision - 1):
+                probe.expect(f"previous value in the event {change}", show_value(before.value), got)
 
 
 def check_watch_resumed(probe: Probe) -> None:
@@ -80,7 +80,7 @@ def span_watch_resumed(probe: Probe) -> Verification:
     return _span_watch(probe, Watch.expect_changes)
 
 
-def _span_watch(probe: Probe, expect_events: Callable[[Watch], None]) -> Verification:
+def _span_watch(probe: Probe, expect_events: Callable[[Watch], object]) -> Verification:
     write_history(probe)
 
     def verify() -> None:
@@ -147,5 +147,5 @@ def check_watch_slow_reader(probe: Probe) -> None:
         except Canceled, Failed:
             # Kubernetes then lists again, or resumes after the last event. So only a gap before that would go unnoticed.
             probe.read("health")
-            expect_same(f"event of {slow}", probe.list_changes()[: len(slow.changes)], slow.changes)
+            probe.expect_same(f"event of {slow}", probe.list_changes()[: len(slow.changes)], slow.changes)
         slow.expect_progress_in_order()

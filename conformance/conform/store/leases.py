@@ -13,8 +13,6 @@ from kubeproof.conformance.conform.store.probe import (
     Undecided,
     Verification,
     Violated,
-    expect,
-    expect_same,
     show_value,
 )
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
@@ -43,13 +41,12 @@ def check_lease_expiry(probe: Probe) -> None:
         _wait_for_deletion(watch, names, ttl_s, enough=1)
         elapsed_s = time.monotonic() - started
         _wait_for_deletion(watch, names, ttl_s, enough=len(names))
-    if elapsed_s < SHORT_S - TOLERANCE_S:
-        raise Violated(f"a key with a lease of {SHORT_S} s was deleted after {elapsed_s:.1f} s")
+    probe.require(elapsed_s >= SHORT_S - TOLERANCE_S, f"a key with a lease of {SHORT_S} s was deleted after {elapsed_s:.1f} s")
     for change, previous in zip(watch.changes, watch.previous_values, strict=True):
         if change.type == DELETED:
             for last in probe.compute_state(change.name):
-                expect(f"previous value in the event {change}", show_value(last.value), show_value(previous or b""))
-    expect_same("list after the lease has expired", [], probe.read().entries)
+                probe.expect(f"previous value in the event {change}", show_value(last.value), show_value(previous or b""))
+    probe.expect_same("list after the lease has expired", [], probe.read().entries)
 
 
 def span_lease_expiry(probe: Probe) -> Verification:
@@ -62,14 +59,14 @@ def span_lease_expiry(probe: Probe) -> Verification:
             name = f"pods/{ttl_s}"
             entries = probe.read(name).entries
             if (age_s := time.monotonic() - started) < ttl_s * TTL_FRACTION_MIN:
-                expect_same(
+                probe.expect_same(
                     f"read of {name} {age_s:.0f} s after its lease of {ttl_s} s began", probe.compute_state(name), entries
                 )
         names = [f"pods/{ttl_s}" for ttl_s in EXPIRING_S]
         with open_watch(probe, start=probe.list_changes()[0].revision) as watch:
             _wait_for_deletion(watch, names, granted_s[max(EXPIRING_S)], enough=len(names))
         for name in names:
-            expect_same(f"read of {name} after its lease has expired", [], probe.read(name).entries)
+            probe.expect_same(f"read of {name} after its lease has expired", [], probe.read(name).entries)
 
     return verify
 
@@ -146,4 +143,4 @@ def _wait_for_deletion(watch: Watch, names: list[str], ttl_s: int, enough: int) 
         probe = watch.stream.probe
         name = list_remaining()[0]
         problem = "still exists" if probe.read(name).entries else "was deleted without an event"
-        raise Violated(f"{name} {problem}, {probe.timeout_s:g} s after the end of its lease of {ttl_s} s")
+        probe.require(False, f"{name} {problem}, {probe.timeout_s:g} s after the end of its lease of {ttl_s} s")

@@ -1,8 +1,8 @@
 """The test fixture of `kubeproof conform store`: a client that acts like kube-apiserver, and a model of what it has written.
 
 Each check gets a `Probe` with its own key prefix. The probe remembers every acknowledged write, so it can compute what a read
-or a watch must return, and which keys to delete afterwards. A check reports its outcome by the exceptions and `expect` helpers
-here.
+or a watch must return, and which keys to delete afterwards. A check reports its outcome by `require` and `expect`, or by an
+exception if it cannot go on.
 
 A probe reads and watches at one member of the store, and writes through the others. So every check also tests that a member has
 what another one has acknowledged.
@@ -11,6 +11,7 @@ The requests have exactly the form of etcd's client/v3/kubernetes/client.go, sin
 response, only the fields that Kubernetes reads are kept.
 """
 
+import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -47,9 +48,11 @@ REPETITION_PAUSE_S = 0.3
 
 
 class Violated(Exception):
-    """The store has not done what is expected."""
+    """The store has not done what is expected. A `code` names the comparison that has failed."""
 
-    code = ""
+    def __init__(self, message: str, code: str = "") -> None:
+        super().__init__(message)
+        self.code = code
 
 
 class Undecided(Exception):
@@ -133,6 +136,12 @@ class Probe:
         """How often the check has tried to provoke a race."""
         self.findings: list[AnyFinding] = []
         """The violations in its histories, which may be those of other needs."""
+        self.goes_on = False
+        """Whether the check goes on after a comparison has failed, since the user may accept that difference."""
+        self.differences: list[Violated] = []
+        """The comparisons that have failed meanwhile."""
+        self.compared: set[str] = set()
+        """The codes of all comparisons that it has made meanwhile."""
         self.chores: list[Callable[[Endpoint], object]] = []
         """What a check that spans a fault does again and again while that lasts, at any member."""
         self.last_fault = ""
@@ -242,9 +251,31 @@ class Probe:
         last = {change.name: change for change in self.list_changes(name) if not revision or change.revision <= revision}
         return sorted(Entry(change.name, change.value, change.revision) for change in last.values() if change.type != DELETED)
 
+    def require(self, is_met: object, problem: str, code: str = "") -> None:
+        """Raise Violated unless a condition is met, or the check `goes_on`. By default, the `problem` is also the code."""
+        if self.goes_on:
+            code = _generalize(code or problem)
+            self.compared.add(code)
+            if not is_met:
+                self.differences.append(Violated(problem, code))
+        elif not is_met:
+            raise Violated(problem, code)
+
+    def expect(self, what: str, expected: object, got: object) -> None:
+        """Require that two values are equal."""
+        self.require(expected == got, f"{what}: expected {expected}, got {got}", what)
+
+    def expect_same(self, what: str, expected: Sequence[object], got: Sequence[object], *, when: str = "") -> None:
+        """Require that two sequences are equal. The message has their first difference, and `when` it was seen."""
+        for one, other in zip_longest(expected, got, fillvalue="nothing"):
+            if one != other:
+                self.require(False, f"{what}{when}: expected {one}, got {other}", f"{what}: {_describe_change(expected, got)}")
+                return
+        self.require(True, what)
+
     def expect_state(self, when: str, name: str = COLLECTION, revision: int = 0) -> None:
         """Read a collection or a key, and compare it with the acknowledged writes."""
-        expect_same(f"read of {name} {when}", self.compute_state(name, revision), self.read(name, revision=revision).entries)
+        self.expect_same(f"read of {name} {when}", self.compute_state(name, revision), self.read(name, revision=revision).entries)
 
     def read_pages(self, limit: int, revision: int = 0) -> Iterator[Page]:
         """List the collection in pages, all at the revision of the first one."""
@@ -332,6 +363,18 @@ def _contains(collection_or_name: str, name: str) -> bool:
     return name.startswith(collection_or_name) if collection_or_name.endswith("/") else name == collection_or_name
 
 
+def _generalize(text: str) -> str:
+    """Return a text without what differs between runs: numbers, and the names and values of single keys."""
+    return re.sub(r"\d+([.,]\d+)*", "N", re.sub(r"\w+/\S*[^\s/,:]", "KEY", text))
+
+
+def _describe_change(expected: Sequence[object], got: Sequence[object]) -> str:
+    is_lacking = not {*expected} <= {*got}
+    if not {*got} <= {*expected}:
+        return "wrong" if is_lacking else "surplus"
+    return "missing" if is_lacking else "out of order or repeated"
+
+
 def get_revision(response: Any) -> int:
     """Return the revision in the header of a response."""
     if response.header is None or response.header.revision < 1:
@@ -343,15 +386,3 @@ def show_value(value: bytes) -> str:
     """Return a value for a message."""
     shown = repr(value[:SHOWN_BYTES])[1:]
     return shown if len(value) <= SHOWN_BYTES else f"{shown}... ({len(value):,} bytes)"
-
-
-def expect(what: str, expected: object, got: object) -> None:
-    """Raise Violated unless two values are equal."""
-    if expected != got:
-        raise Violated(f"{what}: expected {expected}, got {got}")
-
-
-def expect_same(what: str, expected: Sequence[object], got: Sequence[object]) -> None:
-    """Raise Violated at the first difference of two sequences."""
-    for one, other in zip_longest(expected, got, fillvalue="nothing"):
-        expect(what, one, other)

@@ -13,7 +13,7 @@ import time
 from random import Random
 from statistics import median
 
-from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided, Violated
+from kubeproof.conformance.conform.store.probe import CLIENTS, Ignored, Probe, Undecided
 from kubeproof.conformance.conform.store.watch import Watch, open_watch
 from kubeproof.conformance.record.etcd.client import PERMISSION_DENIED, Failed
 from kubeproof.conformance.record.etcd.workload import is_progress_requested
@@ -26,16 +26,12 @@ WRITES = 40
 """The number of writes of each client."""
 LARGE_EVENTS = (100_000, 600_000, 1_000_000, 1_400_000)
 """The sizes of values in bytes. These are not repeated for longer, since each stays in the store until a compaction."""
-
-
-class NoRequests(Violated):
-    """The store reports no version of which Kubernetes requests progress."""
-
-    code = "no-requests"
+NO_REQUESTS = "no-requests"
+"""The code for a store that reports no version of which Kubernetes requests progress."""
 
 
 def _gets_no_requests(finding: AnyFinding, probe: Probe) -> bool:
-    return finding.code == NoRequests.code and not is_progress_requested(probe.version or "")
+    return finding.code == NO_REQUESTS and not is_progress_requested(probe.version or "")
 
 
 EXCUSES = tuple(
@@ -53,8 +49,11 @@ EXCUSES = tuple(
 
 def check_progress_requested(probe: Probe) -> None:
     """On request, all watches of a stream soon learn the latest revision, also if no key of theirs has changed."""
-    if why := _explain_no_requests(probe):
-        raise NoRequests(f"{why}, and then rejects streaming lists and new watches with bookmarks; see --release for older ones")
+    why = _explain_no_requests(probe)
+    effect = "and then rejects streaming lists and new watches with bookmarks; see --release for older ones"
+    probe.require(not why, f"{why}, {effect}", NO_REQUESTS)
+    if why:
+        return
     delays_s = []
     with open_watch(probe) as pods:
         idle = pods.stream.create("empty/")
@@ -62,12 +61,13 @@ def check_progress_requested(probe: Probe) -> None:
             revision = probe.put(name)
             started = time.monotonic()
             for watch in (pods, idle):
-                if not _wait_for_revision(watch, revision):
-                    raise Violated(f"{watch} got no notification of revision {revision} within {probe.timeout_s:g} s of requests")
+                problem = f"{watch} got no notification of revision {revision} within {probe.timeout_s:g} s of requests"
+                probe.require(_wait_for_revision(watch, revision), problem)
             delays_s.append(time.monotonic() - started)
     # Periodic notifications must not pass for responses. The median allows for one of them by chance, and for one stall.
-    if (delay_s := median(delays_s)) > BLOCK_S:
-        raise Violated(f"requested progress notifications take {delay_s:.1f} s, but Kubernetes waits only {BLOCK_S:g} s")
+    delay_s = median(delays_s)
+    problem = f"requested progress notifications take {delay_s:.1f} s, but Kubernetes waits only {BLOCK_S:g} s"
+    probe.require(delay_s <= BLOCK_S, problem)
 
 
 def check_progress_in_order(probe: Probe) -> None:
@@ -105,10 +105,13 @@ def check_progress_after_large_event(probe: Probe) -> None:
             watch.stream.request_progress()
             revision = probe.put("nodes/a")
             is_notified = _wait_for_revision(watch, revision)
-            if watch.has_empty_progress:  # etcd's client would resume from there.
-                raise Violated(f"after a value of {size:,} bytes, {watch} got a notification of revision 0")
-            if not is_notified:
-                raise Violated(f"after a value of {size:,} bytes, {watch} got no notification within {probe.timeout_s:g} s")
+            # etcd's client would resume from there.
+            probe.require(
+                not watch.has_empty_progress, f"after a value of {size:,} bytes, {watch} got a notification of revision 0"
+            )
+            probe.require(
+                is_notified, f"after a value of {size:,} bytes, {watch} got no notification within {probe.timeout_s:g} s"
+            )
         _expect_order(probe, watch)
 
 

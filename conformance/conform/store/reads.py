@@ -5,7 +5,7 @@ SQL can get wrong: the bounds of a prefix, the byte order of unusual names, pagi
 past or future revisions. needs.py lists the checks.
 """
 
-from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Verification, Violated, expect, expect_same
+from kubeproof.conformance.conform.store.probe import COLLECTION, FUTURE, Probe, Verification
 from kubeproof.conformance.record.etcd.client import Failed
 
 NEIGHBOURS = ("pods", "pods-x/a", "pods.x/a", "pods0", "podsx/a", "podr/a")
@@ -45,7 +45,7 @@ def check_key_names(probe: Probe) -> None:
     for name in UNUSUAL_NAMES:
         probe.expect_state("among similar names", COLLECTION + name)
     listed = [entry for page in probe.read_pages(limit=1) for entry in page.entries]
-    expect_same("pages of one key each", probe.compute_state(), listed)
+    probe.expect_same("pages of one key each", probe.compute_state(), listed)
 
 
 def check_pages(probe: Probe) -> None:
@@ -56,7 +56,7 @@ def check_pages(probe: Probe) -> None:
     first = next(pages)
     _change(probe)
     listed = [entry for page in (first, *pages) for entry in page.entries]
-    expect_same(f"pages at revision {first.revision}, with writes after the first page", expected, listed)
+    probe.expect_same(f"pages at revision {first.revision}, with writes after the first page", expected, listed)
 
 
 def span_pages(probe: Probe) -> Verification:
@@ -68,7 +68,7 @@ def span_pages(probe: Probe) -> Verification:
 
     def verify() -> None:
         listed = [entry for page in probe.read_pages(limit=2, revision=revision) for entry in page.entries]
-        expect_same(f"pages at revision {revision}", expected, listed)
+        probe.expect_same(f"pages at revision {revision}", expected, listed)
 
     return verify
 
@@ -82,8 +82,8 @@ def check_counts(probe: Probe) -> None:
         for skipped, after in enumerate(("", *names)):
             for limit in (0, 1, 2):
                 what = f"count of a list (after: {after or 'none'}, limit: {limit}, revision: {revision or 'latest'})"
-                expect(what, len(names) - skipped, probe.read(after=after, limit=limit, revision=revision).total)
-    expect("count of a list with count_only", len(probe.compute_state()), probe.read(count_only=True).total)
+                probe.expect(what, len(names) - skipped, probe.read(after=after, limit=limit, revision=revision).total)
+    probe.expect("count of a list with count_only", len(probe.compute_state()), probe.read(count_only=True).total)
 
 
 def check_keys_only(probe: Probe) -> None:
@@ -91,7 +91,7 @@ def check_keys_only(probe: Probe) -> None:
     _fill(probe)
     _change(probe)
     listed = [entry.name for entry in probe.read(keys_only=True).entries]
-    expect_same("list with keys_only", [entry.name for entry in probe.compute_state()], listed)
+    probe.expect_same("list with keys_only", [entry.name for entry in probe.compute_state()], listed)
 
 
 def check_past_reads(probe: Probe) -> None:
@@ -116,13 +116,16 @@ def check_future_reads(probe: Probe) -> None:
     """A read at a revision that the store has not reached fails with etcd's error."""
     future = probe.put("pods/a") + FAR_AHEAD
     for name in (COLLECTION, "pods/a", "empty/"):
+        what = f"read of {name} at the future revision {future}"
+        error = None
         try:
             probe.read(name, revision=future)
         except Failed as failure:
-            if str(failure) != FUTURE:
+            if failure.is_transient:
                 raise
-        else:
-            raise Violated(f"read of {name} at the future revision {future}: expected an error, got a response")
+            error = str(failure)
+        probe.require(error is not None, f"{what}: expected an error, got a response")
+        probe.expect(f"error of the {what}", FUTURE, error or FUTURE)
 
 
 def _fill(probe: Probe) -> int:

@@ -22,6 +22,7 @@ from kubeproof.conformance.record.etcd.workload import PREFIX
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.interruption import Interrupted, defer_signals
 from kubeproof.conformance.run.results.decision import Account, Decision, decide
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.store import IgnoredDifference, StoreDetails, StoreNeed
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -110,11 +111,19 @@ def _check_access(member: Endpoint, prefix: str) -> str | None:
 
 
 def _combine(rows: Iterable[Row]) -> Account:
-    """Return the account of the store. The extras lie outside the claim."""
+    """Return the account of the store, whose subjects are the needs. The extras lie outside the claim."""
     account = Account()
     for row in rows:
-        if row.need not in EXTRAS:
-            account.extend(row.account)
+        if row.need in EXTRAS:
+            continue
+        account.extend(row.account)
+        subject = Demand(DemandKind.CASE, row.need.id)
+        account.demands.append(subject)
+        decision = decide(row.account)
+        if decision.properties.get(row.need.id) in (Verdict.HOLDS, Verdict.VIOLATED):
+            account.used.add(subject)
+        elif row.need.id in decision.not_judged and not row.account.gaps:
+            account.excused.add(subject)
     return account
 
 

@@ -19,7 +19,6 @@ from kubeproof.conformance.conform.store.probe import (
     Probe,
     Undecided,
     Violated,
-    expect_same,
 )
 from kubeproof.conformance.record.etcd.client import STALE_TOKEN, Stream
 from kubeproof.impl.store import requests as etcd
@@ -142,11 +141,15 @@ class Watch:
             if change.revision <= self.progress:
                 self.overtaken.append((change, self.progress))
 
-    def expect_changes(self) -> None:
-        """Wait for the events of all acknowledged writes, and compare them. A watch that has ended may lack the last ones."""
+    def expect_changes(self, *, is_patient: bool = True) -> bool:
+        """Wait for the events of all acknowledged writes, compare them, and return whether they have arrived in time.
+
+        A watch that has ended may lack the last ones.
+        """
         probe = self.stream.probe
         expected = probe.list_changes(self.name, self.start)
-        while True:
+        has_arrived = False
+        while is_patient:
             received = len(self.changes)
             has_arrived = self.stream.wait(lambda: self.has_ended or self._has_reached(expected[-1].revision))
             is_catching_up = received < len(self.changes) < len(expected)  # A long backlog may take more than one timeout.
@@ -154,14 +157,15 @@ class Watch:
                 break
         if self.has_ended:
             del expected[len(self.changes) :]
-        expect_same(
-            f"event of {self}" if has_arrived else f"event of {self} within {probe.timeout_s:g} s", expected, self.changes
-        )
+        when = "" if has_arrived else f" within {probe.timeout_s:g} s"
+        probe.expect_same(f"event of {self}", expected, self.changes, when=when)
+        return has_arrived
 
     def expect_progress_in_order(self) -> None:
-        """Raise Violated if a progress notification was ahead of an event."""
+        """Require that no progress notification was ahead of an event."""
         for change, progress in self.overtaken:
-            raise Violated(f"{self} notified progress to revision {progress}, and then delivered {change}")
+            problem = f"{self} notified progress to revision {progress}, and then delivered {change}"
+            self.stream.probe.require(False, problem, "progress is ahead of an event")
 
     def _has_reached(self, revision: int) -> bool:
         return bool(self.changes) and self.changes[-1].revision >= revision

@@ -9,19 +9,13 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from kubeproof.conformance.conform.store.probe import Entry, Probe, Verification, Violated, expect_same, get_revision
+from kubeproof.conformance.conform.store.probe import Entry, Probe, Verification, Violated, get_revision
 from kubeproof.conformance.conform.store.watch import open_watch
 from kubeproof.impl.store.requests import RangeResponse, TxnResponse
 
 NAME = "pods/a"
 LARGE_BYTES = 1_500_000
 """Just below the 1.5 MiB that etcd accepts by default (--max-request-bytes)."""
-
-
-class BehindAnotherMember(Violated):
-    """A member has reported a lower revision than another one before."""
-
-    code = "behind_another_member"
 
 
 def check_create(probe: Probe) -> None:
@@ -46,7 +40,7 @@ def check_update(probe: Probe) -> None:
     if not response.succeeded:
         raise Violated("an update of the absent key pods/b that expects revision 0 failed")
     created = Entry("pods/b", b"new", get_revision(response))
-    expect_same("read of pods/b after an update has created it", [created], probe.read("pods/b").entries)
+    probe.expect_same("read of pods/b after an update has created it", [created], probe.read("pods/b").entries)
 
 
 def check_update_conflict(probe: Probe) -> None:
@@ -84,7 +78,7 @@ def _check_conflicts(probe: Probe, verb: str, write: Callable[[int], TxnResponse
 def _expect_conflict(probe: Probe, what: str, response: TxnResponse) -> None:
     if response.succeeded:
         raise Violated(f"{what}: expected a conflict, but it succeeded")
-    expect_same(f"object in the response to the {what}", probe.compute_state(NAME), decode_conflict(probe, response))
+    probe.expect_same(f"object in the response to the {what}", probe.compute_state(NAME), decode_conflict(probe, response))
     probe.expect_state(f"after the failed {what}", NAME)
 
 
@@ -100,8 +94,7 @@ def check_revisions(probe: Probe) -> None:
     latest = probe.read().revision
     for write, name in ((probe.put, NAME), (probe.put, "nodes/a"), (probe.put, NAME), (probe.delete, NAME), (probe.put, NAME)):
         revision = write(name)
-        if revision <= latest:
-            raise Violated(f"write of {name}: expected a revision above {latest}, got {revision}")
+        probe.require(revision > latest, f"write of {name}: expected a revision above {latest}, got {revision}")
         latest = _expect_revision(probe, revision)
 
 
@@ -115,10 +108,9 @@ def _expect_revision(probe: Probe, latest: int) -> int:
     """Return the revision of the last read. Those without a result come first: in kine, any other one refreshes a server."""
     for read in ("pods/absent", "empty/", NAME, "pods/"):
         revision = probe.read(read).revision
-        if revision < latest:
-            violation = BehindAnotherMember if len(probe.members) > 1 else Violated
-            raise violation(f"read of {read}: expected at least revision {latest} in the header, got {revision}")
-        latest = revision
+        problem = f"read of {read}: expected at least revision {latest} in the header, got {revision}"
+        probe.require(revision >= latest, problem, "behind_another_member" if len(probe.members) > 1 else "")
+        latest = max(latest, revision)
     return latest
 
 

@@ -33,6 +33,7 @@ from tests.conformance.conform.store_faults import (
     FAULTS,
     UNKNOWN,
     CountOfPage,
+    CreationOverwrites,
     Minimal,
     OldVersion,
     ProgressAhead,
@@ -326,9 +327,32 @@ def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
     assert (printed["kind"], printed["properties"]) == ("conform", {"update": "holds", "update_conflict": "holds"})
 
 
-@pytest.mark.long
-def test_an_accepted_need_neither_fails_nor_holds(check):
-    with accept_keys(()) as acceptance:
-        assert check(CountOfPage, CountOfPage.row).verdict == "violated"
-    with accept_keys(acceptance.found):
-        assert check(CountOfPage, CountOfPage.row).details.properties == {"no_new_difference": "holds"}
+class CountOnlyIsZero(CountOfPage):
+    """Its second mistake shows in the last comparison of the same check."""
+
+    def range(self, request):
+        return self.forward(request)._replace(count=0) if request.count_only else super().range(request)
+
+
+class CountsOnlyPages(CountOfPage):
+    def range(self, request):
+        return self.forward(request) if request.count_only else super().range(request)
+
+
+def test_a_check_goes_on_behind_an_accepted_difference(check):
+    with accept_keys(["counts"]) as acceptance:
+        assert check(CountsOnlyPages, "counts").verdict == "violated"
+    keys = [*acceptance.found]
+    assert acceptance.too_wide == {"counts": keys}
+    with accept_keys(keys):
+        assert check(CountsOnlyPages, "counts").details.subjects["case"].excused == 1
+        assert "count_only" in check(CountOnlyIsZero, "counts").message
+    for only, tested in (("counts", {*keys}), ("create", set())):
+        with accept_keys([*keys, f"{keys[0]} after a fault"]) as acceptance:
+            assert (check(Proxy, only).verdict, acceptance.tested) == ("holds", tested)
+
+
+def test_a_violation_that_ends_its_check_cannot_be_accepted(check):
+    with accept_keys(["create"]) as acceptance:
+        assert check(CreationOverwrites, "create").verdict == "violated"
+    assert (acceptance.found, acceptance.too_wide) == ({}, {"create": []})

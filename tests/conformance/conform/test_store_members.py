@@ -16,7 +16,6 @@ from click.testing import CliRunner
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.cli.record import record_etcd
-from kubeproof.conformance.commands.conform.store.cli import store
 from kubeproof.conformance.commands.table import present
 from kubeproof.conformance.conform.store import compaction, concurrency, progress, result
 from kubeproof.conformance.conform.store.needs import SPANS
@@ -587,8 +586,8 @@ def test_each_check_that_spans_a_fault_has_a_planted_bug():
 def test_damage_to_what_was_written_before_a_fault_is_found(check, bug):
     with accept_keys([bug.row]) as acceptance:
         checked = check(bug, bug.row, OUTAGE)
-    [key] = acceptance.found
-    assert re.fullmatch(f"{bug.row}: .*across a fault", key)
+    assert acceptance.found
+    assert all(re.fullmatch(f"{bug.row}: .+ across a fault", key) for key in acceptance.found)
     assert checked.message.startswith("after the fault outage, at http://second: ")
     assert not checked.details.faults[0].survived
 
@@ -811,18 +810,11 @@ class NoPreviousValues(Proxy):
 @pytest.mark.parametrize(
     ("bug", "key"), [(WrongHeaders, "linearizable"), (WrongValues, "linearizable"), (NoPreviousValues, "watch_previous_values")]
 )
-def test_a_stored_file_that_accepts_a_whole_need_still_works_for_one_endpoint(connect, tmp_path, bug, key):
-    def run_with(urls):
-        words = f"--endpoint {urls} --only ^linearizable$ --duration 0s --accepted accepted.toml"
-        done = CliRunner().invoke(store, words, standalone_mode=False, catch_exceptions=False)
-        return done.return_value, " ".join(done.output.split())
-
+def test_a_stored_file_that_accepts_a_whole_need_accepts_nothing(connect, bug, key):
     connect(bug)
-    (tmp_path / "accepted.toml").write_text(f'"{key}" = "known"\n')
-    code, output = run_with("http://second")
-    assert code == 0, output
-    assert ("accepted.toml accepts linearizable as a whole, which hides lost writes" in output) == (key == "linearizable")
-    assert run_with(URLS)[0] == 1
+    with accept_keys([key]) as acceptance:
+        checked = result.check_store("http://second", result.Options(only=re.compile("^linearizable$")), Limits())
+    assert (checked.verdict, [*acceptance.too_wide]) == ("violated", [key])
 
 
 def test_an_update_never_accepts_linearizable_as_a_whole(connect):

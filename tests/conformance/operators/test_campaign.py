@@ -597,7 +597,7 @@ def test_a_limit_is_no_pass_and_resume_continues(screen, scripted: Any) -> None:
     screen(text, match=f"12 of {TESTS} tests.*--resume")
     is_resumed = True
     code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
-    assert (code, f"({TESTS} tests" in text, runs[KILL]) == (0, True, 1)
+    assert (code, f"({TESTS} of {TESTS} cases checked" in text, runs[KILL]) == (0, True, 1)
     screen(text, match="10 tests .* interrupted")
     assert "interrupted" not in command("operator", "plan.yaml", "--resume", "--", "manager")[1]
 
@@ -776,3 +776,14 @@ def test_the_gap_of_one_test_outlasts_an_interruption(scripted: Any) -> None:
     is_resumed = True
     code, text = command("operator", "plan.yaml", "--resume", "--", "manager")
     assert (code, "an object is unread" in text) == (2, True)
+
+
+def test_a_test_that_an_accepted_effect_ends_is_not_checked(scripted: Any) -> None:
+    def script(name: str, *_: object) -> Run | None:
+        return Run(exits=True) if name == KILL else None
+
+    scripted(script)
+    scripted(script, f"accept: [{result().groups[0].id}]")
+    found = result()
+    assert (found.verdict, KILL in found.message, f"{TESTS - 1} of {TESTS} cases" in found.text) == ("unknown", True, True)
+    assert result(only="^reject").verdict == "holds"

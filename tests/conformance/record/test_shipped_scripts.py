@@ -48,6 +48,8 @@ def post(path, name, **fields):
     return {"method": "POST", "path": path, "body": {"metadata": {"name": name}, **fields}}
 
 
+EVERYDAY = make_script("everyday", post(f"{OWN}/configmaps", "a"))
+"""A recording that starts with this theme counts as the recorder's own choice."""
 MAPS = make_script(
     "maps",
     post(f"{OWN}/configmaps", "a"),
@@ -191,7 +193,7 @@ def test_a_cluster_with_workloads_gets_no_cluster_wide_objects(record, monkeypat
     monkeypatch.setattr(responses, "list_user_workloads", lambda _: iter([workload]))
     outcome = kubeproof.check(record())
     assert list_themes(outcome) == {"maps": "conforms", "priority": "unknown"}
-    assert "shop/web" in outcome.text
+    assert (outcome.verdict, "shop/web" in outcome.text) == ("unknown", True)
     assert list_themes(kubeproof.check(record(allows_workloads=True)))["priority"] == "conforms"
 
 
@@ -297,6 +299,7 @@ def test_a_proxy_that_drops_an_identity_hides_only_the_requests_that_need_it(ser
     token = {"method": "POST", "path": f"{OWN}/serviceaccounts/robot/token", "body": {"spec": {}}}
     question = {"user": "story-reader", "resourceAttributes": {"namespace": "story", "verb": "get", "resource": "pods"}}
     scripts = [
+        EVERYDAY,
         make_script("impersonated", reading | {"headers": {"Impersonate-User": "story-reader"}}),
         make_script(
             "token",
@@ -326,7 +329,7 @@ def post_service(name="a", **spec):
 @pytest.mark.parametrize("spec", [{"ports": [{"port": 80, "nodePort": 30001}]}, {"clusterIP": "10.96.0.100"}])
 def test_an_address_of_another_service_raises_no_alarm(server, tmp_path, monkeypatch, spec):
     services = "/api/v1/namespaces/default/services"
-    scripts = [make_script("x", post_service(**spec), post_service("b")), MAPS]
+    scripts = [EVERYDAY, make_script("x", post_service(**spec), post_service("b"))]
     with server.client() as client:
         assert server.send(client, "POST", services, post_service(**spec)["body"])[0] == 201
     try:
@@ -334,7 +337,7 @@ def test_an_address_of_another_service_raises_no_alarm(server, tmp_path, monkeyp
     finally:
         with server.client() as client:
             assert server.send(client, "DELETE", f"{services}/a")[0] == 200
-    assert (outcome.verdict, list_themes(outcome)) == ("holds", {"x": "unknown", "maps": "conforms"})
+    assert (outcome.verdict, list_themes(outcome)) == ("holds", {"x": "unknown", "everyday": "conforms"})
 
 
 PLAIN = Server("v1.36.3", has_controllers=False, service_prefix=runner.SERVICE_PREFIX)
@@ -367,10 +370,8 @@ def change_recording(server, tmp_path, monkeypatch, scripts, change):
     return kubeproof.check(trace)
 
 
-@pytest.mark.parametrize(("others", "verdict"), [([], "unknown"), ([MAPS], "holds")], ids=["alone", "with another script"])
-def test_what_a_controller_hides_is_outside_the_claim_only_if_something_else_conforms(
-    server, tmp_path, monkeypatch, others, verdict
-):
+@pytest.mark.parametrize("others", [[], [MAPS]], ids=["alone", "with another script"])
+def test_what_a_controller_hides_in_a_chosen_script_is_not_checked(server, tmp_path, monkeypatch, others):
     """A controller restores the finalizer that an update has removed, so the claim outlives its deletion."""
     claims = f"{OWN}/persistentvolumeclaims"
     creation = post(claims, "a", spec={"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
@@ -383,7 +384,7 @@ def test_what_a_controller_hides_is_outside_the_claim_only_if_something_else_con
         lines[4] |= {"code": 200, "answer": lines[3]["answer"]}
 
     outcome = change_recording(server, tmp_path, monkeypatch, [script, *others], keep_claim)
-    assert (outcome.verdict, list_themes(outcome)["x"]) == (verdict, "unknown")
+    assert (outcome.verdict, list_themes(outcome)["x"]) == ("unknown", "unknown")
 
 
 @pytest.mark.parametrize(("is_short", "support"), [(False, "conforms"), (True, "differs")])

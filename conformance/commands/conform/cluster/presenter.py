@@ -28,7 +28,7 @@ class ClusterPresenter(Presenter[ClusterDetails]):
             yield Problem(
                 Heading.WARNING,
                 f"{join_names(silent)} did not react to the test",
-                why=("a component that does nothing counts as absent and is not tested, but it may be broken",),
+                why=("a component that does nothing is not tested, and may be broken",),
                 fixes=make_fixes("if it should run, look at its logs or raise --patience"),
             )
         if strays := self.details.stray_pods:
@@ -108,7 +108,6 @@ class ClusterPresenter(Presenter[ClusterDetails]):
         details = self.details
         if details.version:
             yield details.version
-        yield "1 plan" if details.plans == 1 else f"{details.plans:,} plans"
         yield "1 step" if details.plan_steps == 1 else f"{details.plan_steps:,} steps"
 
 

@@ -35,11 +35,6 @@ class StorePresenter(Presenter[StoreDetails]):
         problems += self._describe_undecided()
         problems += self._describe_untested_faults()
         yield from problems or super().list_problems()
-        accepted = self.details.accepted_differences
-        if accepted and "linearizable" in accepted.accepted:
-            sentence = f"{accepted.file} accepts linearizable as a whole, which hides lost writes and stale reads"
-            fixes = make_fixes("delete that line, and collect narrower keys with --update-accepted and a long --duration")
-            yield Problem(Heading.WARNING, sentence, fixes=fixes)
         if self.details.leftover:
             sentence = f"keys may be left under {self.details.prefix}"
             fixes = make_fixes(f"delete them with `{describe_removal(self.result.subject, self.details.prefix)}`")

@@ -1,13 +1,14 @@
 """Checks files as a whole cluster, for `kubeproof check`: a saved Run, or a recording with the requests of its only client."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
 from kubeproof.conformance.conform.cluster.checker.ending import report_unfinished_plan
+from kubeproof.conformance.conform.cluster.keys import tie_to_plan
 from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S, REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.run.limits import Limits
@@ -21,6 +22,7 @@ from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part, Splitter
@@ -47,7 +49,7 @@ def check_run(path: str, release: Release | None, options: LogOptions, limits: L
     for plan, trace in plans.items():
         if not trace.listed_at:
             raise InvalidInput(path, None, f"expected watches that start with a list in the plan {plan!r}, found none")
-    checked = _check_all([*plans.values()], release, options, limits)
+    checked = _check_all(plans, release, options, limits)
     checked.account.gaps += [gap for plan, trace in plans.items() for gap in report_unfinished_plan(plan, trace)]
     return checked
 
@@ -63,7 +65,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
         raise InvalidInput(paths[0], None, "expected a log of the test's write requests with --whole-cluster, found none")
     quiet_s = REST_S if options.cache_lag_s is None else options.cache_lag_s
     trace.rests += infer_rests(trace, quiet_s)
-    checked = _check_all([trace], release, options, limits, max(quiet_s, LONG_REST_S))
+    checked = _check_all({"": trace}, release, options, limits, max(quiet_s, LONG_REST_S))
     checked.account.used.add(CACHE_LAG)
     checked.account.demands += [_name_skipped(part.path) for part in parts if part.is_chosen and part.path in skipped]
     remarks = [f"assumes no other client, and rest after {quiet_s:g} s without a write (--cache-lag)"]
@@ -122,12 +124,15 @@ def _read_part(part: Part, trace: Trace, limits: Limits) -> bool:
 
 
 def _check_all(
-    traces: Sequence[Trace], release: Release | None, options: LogOptions, limits: Limits, wait_s: float | None = None
+    plans: Mapping[str, Trace], release: Release | None, options: LogOptions, limits: Limits, wait_s: float | None = None
 ) -> CheckedTrace:
     custom, profiles = options.custom_controllers, options.scheduler_profiles
-    account = join_plans(
-        check_trace(trace, release, custom=custom, profiles=profiles, limits=limits, wait_s=wait_s) for trace in traces
-    )
+    traces = plans.values()
+    accounts = [check_trace(trace, release, custom=custom, profiles=profiles, limits=limits, wait_s=wait_s) for trace in traces]
+    for plan, own in zip(plans, accounts, strict=True):
+        if plan and is_accepting():  # The files that were saved with the Runs of earlier versions name no plans.
+            own.findings = [each if make_key(each) in get_accepted_keys() else tie_to_plan(each, plan) for each in own.findings]
+    account = join_plans(accounts)
     # In a file, a step is a line, and so is all evidence.
     account.findings = [
         finding._replace(step=None, evidence=[each for each in finding.evidence if isinstance(each, Evidence)])

@@ -16,7 +16,7 @@ from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.conform.cluster.comparison.controllers import CLAIMS, SUBJECTS, Subject, may_be_refused
-from kubeproof.conformance.conform.cluster.comparison.differences import HASHES, make_mismatch
+from kubeproof.conformance.conform.cluster.comparison.differences import HASHES, combine_mismatches, make_mismatch
 from kubeproof.conformance.conform.cluster.comparison.preemption import compare_victim
 from kubeproof.conformance.conform.cluster.comparison.surplus import compare_surplus
 from kubeproof.conformance.conform.cluster.comparison.syncs import StateView, list_intended, search_caches
@@ -250,12 +250,13 @@ def _compare(effect: Effect, write: Write, intended: Write, fields: Fields) -> C
 
 def _compare_sizes(written: Object, intended: Object) -> Check:
     """Compare the size of a ReplicaSet, and those annotations about its Deployment's size that it has."""
+    mismatches = []
     for path in (("spec", "replicas"), *(("metadata", "annotations", key) for key in (DESIRED, MAXIMUM))):
         got = at(written, *path)
         wanted = at(intended, *path)
         if got not in (None, wanted):
-            return make_mismatch(Difference(path, got, wanted), "replicasets")
-    return True
+            mismatches.append(make_mismatch(Difference(path, got, wanted), "replicasets"))
+    return combine_mismatches(mismatches)
 
 
 def _describe_victim(value: Object) -> str:
@@ -268,11 +269,12 @@ def _compare_content(write: Write, intended: Object, fields: Fields) -> Check:
     """Compare a new object with one of the reference, unless that is for another node, ordinal or claim."""
     if _identify(write.value, write.actor) != _identify(intended, write.actor):
         return None
+    mismatches = []
     for difference in _list_differences(write, intended, fields):
         is_added = difference.reference is None and fields.may_be_added(write.kind, *difference.path)
         if not (is_added or fields.is_set_by_admission(write.kind, *difference.path)):
-            return make_mismatch(difference, write.kind)
-    return True
+            mismatches.append(make_mismatch(difference, write.kind))
+    return combine_mismatches(mismatches)
 
 
 def _name_admitted_fields(write: Write, intended: Object, fields: Fields) -> Iterator[str]:

@@ -13,7 +13,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from itertools import product
 
 from kubeproof.conformance.conform.cluster.comparison.controllers import PUBLISHERS, Subject, may_be_refused
-from kubeproof.conformance.conform.cluster.comparison.differences import HASHES, REVISION, make_mismatch
+from kubeproof.conformance.conform.cluster.comparison.differences import HASHES, REVISION, combine_mismatches, make_mismatch
 from kubeproof.conformance.conform.cluster.comparison.syncs import StateView, list_intended
 from kubeproof.conformance.conform.cluster.trace.actors import OF_WORKLOAD
 from kubeproof.conformance.conform.cluster.trace.completion import Fields
@@ -65,7 +65,7 @@ def compare_converged(subject: Subject, kind: str, owner: Object, history: Histo
     def find_omission(view: StateView) -> Check:
         early = list_omissions(view, earliest)
         late = list_omissions(view, history.now + history.skew_s) if early else []
-        return next((mismatch for mismatch in early if mismatch in late), True)
+        return combine_mismatches(mismatch for mismatch in early if mismatch in late)
 
     view = StateView(release, history.objects)
     try:
@@ -178,7 +178,7 @@ def compare_quota(quota: Object, history: History, release: Release, fields: Fie
     view = StateView(release, history.objects)
     counts = [list_intended(QUOTAS, view, key_of(quota), now) for now in (0, history.now + history.skew_s)]
     early, late = [{each.code: each for each in _list_wrong_amounts(intended, fields)} for intended in counts]
-    return next((mismatch for code, mismatch in late.items() if code in early), True)
+    return combine_mismatches(mismatch for code, mismatch in late.items() if code in early)
 
 
 def _list_wrong_amounts(intended: Iterable[Write], fields: Fields) -> Iterator[Mismatch]:

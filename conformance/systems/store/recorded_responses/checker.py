@@ -8,13 +8,14 @@ responses must be those of such a server, even where etcd's documentation guaran
 in known_bugs.py, which are violations in every release.
 """
 
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import msgspec
 
 from kubeproof.conformance.run.reading.format import Rejected, TraceFinding
 from kubeproof.conformance.run.results.details.evidence import Evidence, RejectionDetails
-from kubeproof.conformance.run.settings.acceptance import is_accepting
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, note_tested, reject_wide_key
 from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.store.recorded_responses import recorded
 from kubeproof.conformance.systems.store.recorded_responses.convert import (
@@ -25,7 +26,7 @@ from kubeproof.conformance.systems.store.recorded_responses.convert import (
 from kubeproof.conformance.systems.store.recorded_responses.difference import Difference, format_value
 from kubeproof.conformance.systems.store.recorded_responses.known_bugs import KnownBug
 from kubeproof.conformance.systems.store.recorded_responses.reading import Event, Overlaid, parse_release_line
-from kubeproof.conformance.systems.store.recorded_responses.recorded import Case, Exchange, Recording
+from kubeproof.conformance.systems.store.recorded_responses.recorded import AnyExchange, Case, Exchange, Recording
 from kubeproof.conformance.systems.store.recorded_responses.replay import CannotBeReplayed, Replay, contrast
 from kubeproof.conformance.systems.store.recorded_responses.watching import Mismatch, Step, WatchedStream
 from kubeproof.impl.store import StorePanic, Version
@@ -42,7 +43,10 @@ SAME_ANSWERS = AnswersProperty("same_answers", "Every response is that of the re
 
 
 class OtherAnswer(Rejected):
-    """A response differs from the reference's. `file` is set if `line` belongs to another file than the checked one."""
+    """A response differs from the reference's. `file` is set if `line` belongs to another file than the checked one.
+
+    Its key names the `further` places that differ, so that accepting the first one hides none of them.
+    """
 
     def __init__(
         self,
@@ -53,6 +57,7 @@ class OtherAnswer(Rejected):
         line: int,
         known_bug: KnownBug | None = None,
         *,
+        further: Sequence[str] = (),
         is_last: bool = False,
     ) -> None:
         super().__init__(SAME_ANSWERS.id, where)
@@ -63,7 +68,11 @@ class OtherAnswer(Rejected):
         self._file = file
         self._line = line
         self._known_bug = known_bug
+        self._variant = f"and {', '.join(further)}" if further and not known_bug else ""
         self.is_last = is_last
+        if self._variant:
+            finding = self.make_finding()
+            reject_wide_key(make_key(finding._replace(variant="")), None if is_last else make_key(finding))
 
     @property
     def message(self) -> str:
@@ -81,6 +90,7 @@ class OtherAnswer(Rejected):
             advice=self._advice,
             sentence=f"{self._where} differs from etcd",
             cause=self._what,
+            variant=self._variant,
         )
 
     def details(self, path: str) -> RejectionDetails:
@@ -116,6 +126,7 @@ class AnswersChecker:
     def __init__(self, recording: Recording | None) -> None:
         self.events = self._idle_steps = 0
         self._has_differed = False
+        self._is_accepting = is_accepting()
         if recording is not None:
             version = parse_release_line(recording.server)
             assert version is not None
@@ -146,17 +157,28 @@ class AnswersChecker:
         if isinstance(event, Overlaid):
             event, file, line = event
         difference = self._replay.compare(event, self._longest_s)
+        if self._is_accepting:
+            note_tested(lambda key: key.startswith(f"{SAME_ANSWERS.id}: {_name_request(event)} "))
         if difference is not None:
-            where = f"request {event.i} ({type(event).__name__})"
-            self._replay.check_start(where, difference)
+            where = _name_request(event)
+            replay = self._replay
+            replay.check_start(where, difference)
+            agreeing = self._count_agreeing()
             raise OtherAnswer(
-                where, self._count_agreeing(), difference, file, line, self._replay.known_bug, is_last=self._must_stop()
+                where,
+                agreeing,
+                difference,
+                file,
+                line,
+                replay.known_bug,
+                further=replay.further_fields,
+                is_last=self._must_stop(),
             )
         self.events += 1
 
     def _must_stop(self) -> bool:
         """Whether the check ends at a difference. The last one cannot be accepted, so a check with `--accepted` goes on."""
-        return self._replay.died or (self._replay.is_lost and not is_accepting())
+        return self._replay.died or (self._replay.is_lost and not self._is_accepting)
 
     def _count_agreeing(self) -> int:
         """Note a difference. Returns the number of earlier responses if they all agree, or else 0."""
@@ -171,8 +193,16 @@ class AnswersChecker:
         if mismatch is not None:
             self._replay.check_start(mismatch.step.where, mismatch.difference)
             is_last = self._must_stop() or self._replay.server is not server  # The stream belongs to the old store.
+            # What has arrived after the difference is not compared, so accepting that could hide another.
+            is_last |= self._is_accepting and len(event.got) > (1 if mismatch.difference.field.startswith("got") else 0)
             raise OtherAnswer(
-                mismatch.step.where, self._count_agreeing(), mismatch.difference, None, mismatch.step.line, is_last=is_last
+                mismatch.step.where,
+                self._count_agreeing(),
+                mismatch.difference,
+                None,
+                mismatch.step.line,
+                further=self._replay.further_fields if isinstance(event, recorded.Request) else (),
+                is_last=is_last,
             )
         if not event.got and not isinstance(event, recorded.Request):
             self._idle_steps += 1
@@ -207,11 +237,25 @@ class AnswersChecker:
             if difference is not None:
                 where = f"case {case.case}, step {number} ({type(step).__name__})"
                 replay.check_start(where, difference)
-                raise OtherAnswer(where, self._count_agreeing(), difference, None, line)
+                further = [*replay.further_fields, *(_list_later_fields(replay, case, number) if self._is_accepting else ())]
+                raise OtherAnswer(where, self._count_agreeing(), difference, None, line, further=further)
             self.events += 1
         if replay.died != case.server_died:
             difference = Difference("server_died", format_value(replay.died), format_value(case.server_died))
             raise OtherAnswer(f"case {case.case}", self._count_agreeing(), difference, None, line)
+
+
+def _name_request(exchange: AnyExchange) -> str:
+    return f"request {exchange.i} ({type(exchange).__name__})"
+
+
+def _list_later_fields(replay: Replay, case: Case, differing: int) -> Iterator[str]:
+    """Replay the rest of a case after the step that differs, and yield the places of its other differences."""
+    for number, step in enumerate(case.steps[differing + 1 :], differing + 1):
+        if not replay.died and (difference := replay.compare(step, longest_s=10)):
+            yield from (f"step {number} {field}" for field in (difference.field, *replay.further_fields))
+    if replay.died != case.server_died:
+        yield "server_died"
 
 
 _exchanges: msgspec.json.Decoder[Exchange] = msgspec.json.Decoder(Exchange)

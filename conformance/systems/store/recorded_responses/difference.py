@@ -4,6 +4,7 @@ A response can have hundreds of keys, so the checker reports only the first fiel
 example `resp.kvs[2].version`, with both values.
 """
 
+from collections.abc import Iterator
 from enum import IntEnum
 from typing import NamedTuple
 
@@ -21,29 +22,32 @@ class Difference(NamedTuple):
 
 
 def find_first_difference(expected: object, got: object, field: str) -> Difference | None:
-    """Return the first field in which the two differ, in the order of fields, or None if they are equal."""
+    """Return the first field in which the two differ, or None if they are equal."""
+    return next(iter_differences(expected, got, field), None)
+
+
+def iter_differences(expected: object, got: object, field: str) -> Iterator[Difference]:
+    """Yield the fields in which the two differ, in their order. Of the items that only one list has, only the first counts."""
     if expected == got and type(expected) is type(got):
-        return None
-    if isinstance(expected, tuple) and isinstance(got, tuple) and type(expected) is type(got):
-        if type(expected) is tuple:
-            return _compare_lists(expected, got, field)
+        return
+    if not (isinstance(expected, tuple) and isinstance(got, tuple) and type(expected) is type(got)):
+        yield Difference(field, format_value(expected), format_value(got))
+    elif type(expected) is tuple:
+        yield from _compare_lists(expected, got, field)
+    else:
         for name, one, other in zip(_get_field_names(expected), expected, got, strict=True):
-            found = find_first_difference(one, other, f"{field}.{NAMES.get(name, name)}")
-            if found is not None:
-                return found
-    return Difference(field, format_value(expected), format_value(got))
+            yield from iter_differences(one, other, f"{field}.{NAMES.get(name, name)}")
 
 
-def _compare_lists(expected: tuple[object, ...], got: tuple[object, ...], field: str) -> Difference | None:
+def _compare_lists(expected: tuple[object, ...], got: tuple[object, ...], field: str) -> Iterator[Difference]:
     for index, (one, other) in enumerate(zip(expected, got, strict=False)):
         member = OPERATIONS.get(type(one)) if type(one) is type(other) else None
-        found = find_first_difference(one, other, f"{field}[{index}]" + (f".{member}" if member else ""))
-        if found is not None:
-            return found
+        yield from iter_differences(one, other, f"{field}[{index}]" + (f".{member}" if member else ""))
     index = min(len(expected), len(got))
     one = expected[index : index + 1]
     other = got[index : index + 1]
-    return Difference(f"{field}[{index}]", format_value(*one) if one else NOTHING, format_value(*other) if other else NOTHING)
+    if one or other:
+        yield Difference(f"{field}[{index}]", format_value(*one) if one else NOTHING, format_value(*other) if other else NOTHING)
 
 
 def _get_field_names(value: tuple[object, ...]) -> tuple[str, ...]:

@@ -5,6 +5,7 @@ within a tolerance. After a difference, the reference does what the server has d
 again by every later response. Where it cannot, the replay `is_lost`.
 """
 
+import re
 from typing import TypeGuard
 
 from kubeproof.conformance.run.reading.format import CannotBeJudged
@@ -17,8 +18,8 @@ from kubeproof.conformance.systems.store.recorded_responses.convert import (
 from kubeproof.conformance.systems.store.recorded_responses.difference import (
     NOTHING,
     Difference,
-    find_first_difference,
     format_value,
+    iter_differences,
 )
 from kubeproof.conformance.systems.store.recorded_responses.journal import Journal
 from kubeproof.conformance.systems.store.recorded_responses.known_bugs import KnownBug, find_known_bug, is_out_of_space
@@ -76,6 +77,8 @@ class Replay:
         """Whether a difference has left the reference with other keys or leases than the recorded server."""
         self.known_bug: KnownBug | None = None
         """The bug that explains the latest difference."""
+        self.further_fields: list[str] = []
+        """The other fields in which that response differs, without the positions in lists."""
         self.start = InitialStateEvidence()
 
     @property
@@ -91,6 +94,7 @@ class Replay:
     def compare(self, exchange: AnyExchange, longest_s: int) -> Difference | None:
         """Send a recorded request, and return where the responses differ, if they do. The trace took at most `longest_s`."""
         self.known_bug = None
+        self.further_fields = []
         if self.died:
             raise CannotBeReplayed("expected no request after the server has panicked")
         if (exchange.resp is None) == (exchange.err is None):
@@ -120,7 +124,9 @@ class Replay:
             applier.space.size = exchange.db_size
         alarms = applier.alarms.alarms
         expected = self._member.answer(request, self._now_ms)
-        difference = _compare(expected, got, err, longest_s)
+        differences = _compare(expected, got, err, longest_s)
+        difference = differences[0] if differences else None
+        self.further_fields = [*dict.fromkeys(re.sub(r"\[\d+\]", "[]", each.field) for each in differences[1:])]
         self.start.learn(difference is None, expected, got, err, self.server.store.revision)
         if difference is None:
             self._journal.note(self._member, request, expected, self._now_ms)
@@ -206,16 +212,16 @@ def _compare_panic(panic: str, err: Error | None) -> Difference | None:
     return Difference("err", f"code {UNAVAILABLE}: the server panics ({panic})", _format_status(err) if err else NOTHING)
 
 
-def _compare(expected: Response | StoreError, got: Response | None, err: Error | None, longest_s: int) -> Difference | None:
+def _compare(expected: Response | StoreError, got: Response | None, err: Error | None, longest_s: int) -> list[Difference]:
     if isinstance(expected, StoreError):
         if err is None:
-            return Difference("err", _format_status(_convert_error(expected)), NOTHING)
-        return _compare_errors(_convert_error(expected), err)
+            return [Difference("err", _format_status(_convert_error(expected)), NOTHING)]
+        return [*filter(None, [_compare_errors(_convert_error(expected), err)])]
     if err is not None:
-        return Difference("err", NOTHING, _format_status(err))
+        return [Difference("err", NOTHING, _format_status(err))]
     if isinstance(got, LeaseTimeToLiveResponse):
         got = _normalize_ttl(expected, got, longest_s)
-    return find_first_difference(expected, got, "resp")
+    return [*iter_differences(expected, got, "resp")]
 
 
 def _normalize_ttl(expected: Response, got: LeaseTimeToLiveResponse, longest_s: int) -> LeaseTimeToLiveResponse:

@@ -231,7 +231,7 @@ def test_a_step_waits_for_the_rejection_of_a_pod(monkeypatch):
 def test_the_nodes_of_the_cluster_run_the_pods():
     with serving():
         tested = conform("deployment", "cordon", generate=1, families="service", cluster_nodes="pause")
-    assert tested.message == "kube-scheduler was not tested completely: the plan cordon needs simulated nodes"
+    assert tested.message.startswith("kube-scheduler was not tested completely: the plan cordon needs simulated nodes")
     assert tested.skipped_plans == {"cordon": "simulated nodes"}
     assert "absent" not in list_features(tested).values()
     assert '"as":"kubelet"' not in Path(tested.run).read_text()

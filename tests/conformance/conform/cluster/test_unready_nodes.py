@@ -9,7 +9,7 @@ from kubeproof.conformance.conform.cluster import campaign
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Pace, play
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
-from kubeproof.conformance.conform.tester import STEPS_ACCEPTED
+from kubeproof.conformance.operators.properties import STEPS_ACCEPTED
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.findings import Finding
 from tests.conformance.conform.cluster.served import conform, list_features, open_testbed, serving
@@ -125,4 +125,4 @@ def test_a_missing_verb_that_cuts_the_only_feature_short_leaves_the_verdict_unkn
     with serving(), patch.object(campaign, "survey_cluster", return_value=WHOLE), patch.object(campaign, "play", miss_a_verb):
         tested = conform("node-conditions-1", "node-pressure", no_shrink=True)
     assert tested.verdict == "unknown"
-    assert "no feature was tested completely" in tested.text
+    assert "node-lifecycle-controller was not tested completely" in tested.text

@@ -303,3 +303,16 @@ def test_an_accepted_mistake_fails_no_test():
     with accept_keys(acceptance.found):
         result = run_planted("no-timeout", only)
     assert (result.verdict, result.details.violations) == (Verdict.HOLDS, [])
+
+
+def test_an_accepted_cause_fails_the_tests_that_its_keys_do_not_name():
+    with accept_keys(()) as first:
+        run_planted("no-timeout", "^partition-silent$")
+    wide = "guarded_leader_holds: no_deadline"
+    with accept_keys([*first.found, wide]) as second:
+        result = run_planted("no-timeout", "^(partition-silent|renew-patch-hanging)$")
+    assert [violation.tests for violation in result.details.violations] == [["renew-patch-hanging"]]
+    assert f"{wide} in the test renew-patch-hanging" in second.too_wide[wide]
+    with accept_keys(second.found) as repaired:
+        assert run_planted("", "^partition-silent$").verdict is Verdict.HOLDS
+    assert repaired.tested == {*first.found}

@@ -1,7 +1,9 @@
 """The generator on the reference: its plans hold, and a planted bug is found, shrunk and reported."""
 
 import subprocess
+from itertools import chain, repeat
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,17 +12,21 @@ from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.generated import trial
+from kubeproof.conformance.conform.generated.accounting import account_for_tests
 from kubeproof.conformance.conform.generated.campaign import Generation
 from kubeproof.conformance.conform.generated.faults import Opportunity, choose_tests, list_opportunities
 from kubeproof.conformance.conform.generated.grammar import load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.result import check_generated
-from kubeproof.conformance.conform.generated.runner import STEPS, Runner
+from kubeproof.conformance.conform.generated.runner import STEPS, Run, Runner
 from kubeproof.conformance.conform.generated.upstream import format_plan, list_commands
-from kubeproof.conformance.operators.harness.inputs import REFERENCE, Fault
+from kubeproof.conformance.operators.harness.inputs import REFERENCE, Fault, OperatorTest
+from kubeproof.conformance.operators.harness.record import Ending, Key, Record
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.acceptance import accept_keys
 from tests import commands
@@ -184,3 +190,36 @@ def test_an_accepted_mistake_neither_fails_nor_holds(planted):
         result = check_generated(MANAGER, planted, Options(jobs=1), Limits())
     assert result.verdict is Verdict.HOLDS, result.message
     assert "replicas_are_reached" in result.details.not_judged
+
+
+def make_finding(resource):
+    return Finding("writes_are_explained", "it differs", "POST", (Key(resource, "default", "a"),), 1)
+
+
+def investigate(runs, baseline=None):
+    """Return the account of one plan. Each of the `runs` has its findings, and whether they have ended it early."""
+
+    def make_runner(outcomes):
+        def run(plan, _patience_s):
+            findings, is_cut_short = next(outcomes)
+            record = Record(OperatorTest(), Ending("completed", 1), ())
+            return Run(plan, SimpleNamespace(replaces=()), {}, record, findings, (), is_cut_short)
+
+        return SimpleNamespace(run=run, subject=MANAGER, supports=lambda _: True)
+
+    shared = None if baseline is None else make_runner(repeat((baseline, False)))
+    tested = trial.Investigator(make_runner(chain(runs, repeat(runs[-1]))), shared, 1)(GeneratedPlan(1, 1, "job", 1))
+    return tested, decide(account_for_tests(SimpleNamespace(started=[str(tested.plan)], trials=[tested])))
+
+
+def test_a_plan_that_an_accepted_failure_ends_is_drawn_anew():
+    known = [make_finding("events")]
+    with accept_keys(["writes_are_explained: job events POST"]):
+        assert investigate([(known, True), (known, False)])[1].unmet == ()
+        assert investigate([(known, True), ([make_finding("pods")], False)])[0].suspicion.is_confirmed
+        assert investigate([(known, True)])[1].unmet != ()
+
+
+def test_the_baseline_excuses_only_the_same_difference():
+    tested, _ = investigate([([make_finding("events"), make_finding("pods")], False)], [make_finding("events")])
+    assert (tested.shared, tested.suspicion.finding) == ({"writes_are_explained"}, make_finding("pods"))

@@ -165,3 +165,14 @@ def test_a_lease_may_have_lost_the_time_that_the_recording_took(differences, ela
     grant = served("LeaseGrant", {"ID": 7, "TTL": 100}, ok(1, ID=7, TTL=100))
     query = served("LeaseTimeToLive", {"ID": 7}, ok(1, ID=7, TTL=40, grantedTTL=100), elapsed_s=elapsed_s)
     assert bool(differences(grant, query)) != is_plausible
+
+
+def test_an_accepted_field_hides_no_later_one_of_its_response(differences):
+    key = "same_answers: request 0 (Range) resp.header.revision"
+    with accept_keys({key}) as acceptance:
+        assert differences(count(1, 0), count(1, 0)) == []
+        assert acceptance.tested == {key}
+    with accept_keys({key.replace("0", "1")}) as acceptance:
+        assert differences(count(1, 0), count(7, 0)) == []
+        assert numbers(differences(count(1, 0), count(7, 9))) == [1]
+    assert [*acceptance.too_wide.values()] == [[f"{key.replace('0', '1')} and resp.count"]]

@@ -148,7 +148,7 @@ class ApiChecker(ComparingChecker):
     """Checks the responses of one script in order. `events` counts the lines. `served` is what earlier scripts have used."""
 
     def __init__(
-        self, header: ApiHeader | None = None, release: Release = DEFAULT_RELEASE, served: set[str] | None = None
+        self, header: ApiHeader | None = None, release: Release = DEFAULT_RELEASE, served: set[str] | None = None, theme: str = ""
     ) -> None:
         header = header or ApiHeader(version=1)
         super().__init__(SAME_ANSWERS, "the trace has no response")
@@ -167,7 +167,7 @@ class ApiChecker(ComparingChecker):
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._watched: dict[str, tuple[Operation, Request]] = {}
-        self.tally = Tally(set() if served is None else served, has_controllers=header.controllers)
+        self.tally = Tally(set() if served is None else served, theme, has_controllers=header.controllers)
 
     def take(self, line: int, exchange: Exchange) -> None:
         """Replay and check one line. Raises CannotBeJudged."""

@@ -41,6 +41,10 @@ class Cause(NamedTuple):
 
 
 NO_VERSION = Cause(Consequence.WRONG_OBJECT, "no number as resourceVersion")
+TIME_PRECISION = Cause(Consequence.FORM, "precision of times")
+NO_UUID = Cause(Consequence.FORM, "uids are no UUIDs")
+OF_ANY_OBJECT = TIME_PRECISION.name, NO_UUID.name
+"""The causes that each stored object shows."""
 
 
 def name_field(difference: Difference) -> str:
@@ -66,11 +70,11 @@ def classify_field(operation: Operation, difference: Difference, *, is_status: b
     if is_status:
         return Cause(Consequence.WRONG_OBJECT if field in ("reason", "status") else Consequence.FORM, f"Status {what}")
     if expected in _TIMES and seen in _TIMES:
-        return Cause(Consequence.FORM, "precision of times")
+        return TIME_PRECISION
     if field == "metadata.resourceVersion" and expected is not MISSING and not VERSION.fullmatch(str(seen)):
         return NO_VERSION
     if field == "metadata.uid" and type(expected) is type(seen) is str and seen and not CHOICE_PLACEHOLDER.fullmatch(seen):
-        return Cause(Consequence.FORM, "uids are no UUIDs")
+        return NO_UUID
     if _means_the_same(field, expected, seen):
         return Cause(Consequence.FORM, f"{field} is written differently")
     if field in ("[]", "items[]", "kind", "body", "metadata.resourceVersion"):

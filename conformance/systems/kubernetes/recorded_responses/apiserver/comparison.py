@@ -110,7 +110,7 @@ class Comparison:
         return Difference(field, expected, recorded)
 
     def iter_differences(self, expected: Any, recorded: Any, field: str) -> Iterator[Difference]:
-        """Yield each field that differs. What follows a missing or misplaced item of a list would only repeat that."""
+        """Yield each field that differs. After a missing or misplaced item of a list, the others are paired by their names."""
         if isinstance(expected, dict) and isinstance(recorded, dict):
             for name in sorted(expected.keys() | recorded.keys()):
                 yield from self.iter_differences(expected.get(name, MISSING), recorded.get(name, MISSING), f"{field}.{name}")
@@ -118,10 +118,19 @@ class Comparison:
             for number, (ours, theirs) in enumerate(zip_longest(expected, recorded, fillvalue=MISSING)):
                 if ours is MISSING or theirs is MISSING or name_item(ours) != name_item(theirs):
                     yield Difference(f"{field}[{number}]", ours, theirs)
+                    yield from self._compare_by_name(expected, recorded, number, field)
                     return
                 yield from self.iter_differences(ours, theirs, f"{field}[{number}]")
         elif difference := self.find_difference(expected, recorded, field):
             yield difference
+
+    def _compare_by_name(self, expected: list[Any], recorded: list[Any], start: int, field: str) -> Iterator[Difference]:
+        """Yield the differences of the items from `start` on whose names are unique on both sides."""
+        ours = [*map(name_item, expected)]
+        theirs = [*map(name_item, recorded)]
+        for number, name in enumerate(ours[start:], start):
+            if name and ours.count(name) == theirs.count(name) == 1:
+                yield from self.iter_differences(expected[number], recorded[theirs.index(name)], f"{field}[{number}]")
 
     def find_latest_version(self, recorded: str) -> int:
         """Return the latest version of the reference that may correspond to that of a recorded list, or 0 if unknown."""

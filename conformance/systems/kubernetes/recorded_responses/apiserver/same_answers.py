@@ -76,11 +76,15 @@ class ResponseMismatch(Mismatch):
 
 
 class RankedMismatch(ResponseMismatch):
-    """The first difference that has some cause. `steps` are the requests that reproduce it, if they are known."""
+    """The first difference that has some cause. `steps` are the requests that reproduce it, if they are known.
 
-    def __init__(self, request: RecordedRequest, difference: Difference, cause: Cause) -> None:
+    With `--accepted`, a `variant` says where it is, so that its key covers no response that has agreed.
+    """
+
+    def __init__(self, request: RecordedRequest, difference: Difference, cause: Cause, variant: str = "") -> None:
         super().__init__(*request, difference)
         self.cause = cause
+        self.variant = variant
         self.line = request.line
         self.steps: Sequence[str] = ()
 
@@ -92,7 +96,7 @@ class RankedMismatch(ResponseMismatch):
 
     def make_finding(self) -> TraceFinding:
         """Return the violation, with what it does to a client."""
-        finding = super().make_finding()._replace(code=self.cause.name)
+        finding = super().make_finding()._replace(code=self.cause.name, variant=self.variant)
         if self.cause.consequence is Consequence.LOST_UPDATE:
             return finding._replace(sentence=f"{self._where} is accepted despite a conflict: a lost update")
         if self.cause.consequence is Consequence.FORM:

@@ -1,20 +1,24 @@
 """Compares pairs of responses, and keeps one example of each cause, and the features that have agreed.
 
 Once a write has succeeded on only one side, the two have different objects. Responses about those count again when one agrees.
+With `--accepted` they count meanwhile too, under keys of their own, since the user may accept that write.
 """
 
 import re
 from collections.abc import Collection
+from functools import partial
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.reading.format import Conclusion
 from kubeproof.conformance.run.results.features import NUMERIC_VERSIONS, Consequence, Feature, Support, merge_features
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import is_accepting, note_tested
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import (
     NO_VERSION,
+    OF_ANY_OBJECT,
     Cause,
     classify_field,
     classify_status,
@@ -28,9 +32,15 @@ from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.compa
 )
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.interference import Interference
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.operations import Offer, Operation
-from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import RankedMismatch, RecordedRequest
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import (
+    SAME_ANSWERS,
+    RankedMismatch,
+    RecordedRequest,
+)
 
 DISTURBED = "differs, which the cluster's controllers may cause: record the API server alone"
+DIVERGED = "after a write that differs"
+IN_THEME = "in the theme "
 
 
 class Reply(NamedTuple):
@@ -50,17 +60,21 @@ class Foreign(NamedTuple):
 class Tally:
     """What the responses of one script have shown."""
 
-    def __init__(self, served: set[str], *, has_controllers: bool) -> None:
+    def __init__(self, served: set[str], theme: str, *, has_controllers: bool) -> None:
         self.comparison = Comparison()
         self.offer = Offer(served)
         self.interference = Interference(is_active=has_controllers)
-        self._examples: dict[Cause, RankedMismatch] = {}
+        self._theme = theme
+        self._examples: dict[tuple[Cause, str], RankedMismatch] = {}
+        """By their causes and variants."""
         self._causes: dict[str, set[Cause]] = {}
         """By each feature that was compared."""
         self.skipped: list[Operation] = []
         self.foreign: set[str] = set()
         """What other writers than the controllers have stored."""
         self._diverged: set[tuple[str, str]] = set()
+        self._doubted: set[tuple[str, str]] = set()
+        """The objects that may have diverged without any difference."""
         self._gaps: dict[GapKind, Gap] = {}
         self._has_versions = False
 
@@ -83,7 +97,7 @@ class Tally:
 
     def doubt(self, operation: Operation) -> None:
         """Record a request after which the state of its object is unknown."""
-        self._diverged.add((operation.plural, operation.name))
+        self._doubted.add((operation.plural, operation.name))
         self.skip(operation)
 
     def compare(self, request: RecordedRequest, operation: Operation, expected: Reply, seen: Reply, foreign: Foreign) -> None:
@@ -111,11 +125,15 @@ class Tally:
             self.doubt(operation)
             return
         found = self._find_causes(operation, expected, seen)
-        is_news = any(cause.consequence < Consequence.FORM and cause not in self._examples for cause in found)
-        if is_news and self._has_diverged(operation):
+        known = {cause for cause, variant in self._examples if variant != DIVERGED} if found else set()
+        is_news = any(cause.consequence < Consequence.FORM and cause not in known for cause in found)
+        has_diverged = is_news and _concerns(self._diverged, operation)
+        if (is_news and _concerns(self._doubted, operation)) or (has_diverged and not is_accepting()):
             self.skip(operation)
         else:
-            self._report(request, operation, found)
+            self._report(request, operation, found, has_diverged=has_diverged)
+            if not self._theme:
+                note_tested(partial(_would_show, operation, expected))
         if (expected.code < 300) != (seen.code < 300):
             if operation.verb not in ("list", "table", "watch"):
                 self._diverged.add((operation.plural, operation.name))
@@ -125,34 +143,43 @@ class Tally:
     def rejoin(self, operation: Operation) -> None:
         """Record that both sides have the same object again."""
         self._diverged.discard((operation.plural, operation.name))
+        self._doubted.discard((operation.plural, operation.name))
 
-    def _report(self, request: RecordedRequest, operation: Operation, found: dict[Cause, Difference]) -> None:
+    def _report(
+        self, request: RecordedRequest, operation: Operation, found: dict[Cause, Difference], *, has_diverged: bool
+    ) -> None:
         """Record the differences of a response, which may be none."""
         self._causes.setdefault(operation.feature, set()).update(found)
         for cause, difference in found.items():
-            if cause not in self._examples:
-                self._examples[cause] = RankedMismatch(request, difference, cause)
+            variant = self._choose_variant(request, cause, has_diverged=has_diverged)
+            if (cause, variant) not in self._examples:
+                self._examples[cause, variant] = RankedMismatch(request, difference, cause, variant)
+
+    def _choose_variant(self, request: RecordedRequest, cause: Cause, *, has_diverged: bool) -> str:
+        """Return where a difference is. A wrong status has another reason in each request, such as a rule of validation."""
+        if not is_accepting() or cause.consequence is Consequence.FORM or cause == NO_VERSION:
+            return ""
+        if not self._theme:
+            return DIVERGED if has_diverged else ""
+        place = f"at {request.request.partition(':')[0]} " if cause.codes or has_diverged else ""
+        return place + IN_THEME + self._theme
 
     def list_mismatches(self) -> list[RankedMismatch]:
         """Return an example of each cause, the worst first. Versions that are never numbers are absent, and not wrong."""
-        causes = [cause for cause in self._examples if self._has_versions or cause != NO_VERSION]
-        return [self._examples[cause] for cause in sorted(causes, key=lambda cause: cause.consequence)]
+        examples = [each for each in self._examples.values() if self._has_versions or each.cause != NO_VERSION]
+        return sorted(examples, key=lambda example: example.cause.consequence)
 
     def conclude(self) -> Conclusion:
         """Return the causes, the worst first, and the table of features."""
         absent = {**self.offer.absent}
         ranked = self.list_mismatches()
-        if not self._has_versions and NO_VERSION in self._examples:
+        if not self._has_versions and (NO_VERSION, "") in self._examples:
             absent[NO_VERSION.name] = Feature(NUMERIC_VERSIONS, Support.ABSENT, "no response has one")
         features = [_describe(name, causes & {each.cause for each in ranked}) for name, causes in self._causes.items()]
         features += absent.values()
         features += [Feature(each.feature, Support.UNKNOWN, "skipped") for each in self.skipped if each.resource not in absent]
         remarks = describe_omissions(len(self.skipped), self.foreign, has_controllers=self.interference.is_active)
         return Conclusion(ranked, merge_features(features), [*self._gaps.values()], remarks)
-
-    def _has_diverged(self, operation: Operation) -> bool:
-        names = {name for plural, name in self._diverged if plural == operation.plural}
-        return bool(names & {"", operation.name} if operation.name else names)
 
     def _is_disturbed(self, operation: Operation, expected: Reply, seen: Reply) -> bool:
         if expected.code != seen.code:
@@ -176,6 +203,19 @@ class Tally:
             if not self.interference.owns_field(operation, difference, _name_object(expected.body, difference)):
                 found.setdefault(classify_field(operation, difference, is_status=ours == "Status"), difference)
         return found
+
+
+def _concerns(objects: Collection[tuple[str, str]], operation: Operation) -> bool:
+    names = {name for plural, name in objects if plural == operation.plural}
+    return bool(names & {"", operation.name} if operation.name else names)
+
+
+def _would_show(operation: Operation, expected: Reply, key: str) -> bool:
+    """Whether the comparison of a response would have shown a difference with this key, which names no theme."""
+    name = key.removeprefix(f"{SAME_ANSWERS.id}: ")
+    if name in OF_ANY_OBJECT:
+        return bool(at(expected.body, "metadata", "uid"))
+    return name.startswith(f"{operation.resource} {operation.verb} gets ") and name.endswith(f" for {expected.code}")
 
 
 def describe_omissions(requests: int, foreign: Collection[str], *, has_controllers: bool) -> list[str]:

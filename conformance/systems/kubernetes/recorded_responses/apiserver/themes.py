@@ -3,9 +3,10 @@
 Each script is replayed on a new reference (api.py), and belongs to a theme. A cause that occurs in several scripts is reported
 once, with the shortest series of requests that has reproduced it on the recorded server.
 
-The claim is about the themes that conform. A theme is outside it if it is absent, if it was not sent in full, or if controllers
-may have written what a response differs in, since no recording of a whole cluster can show more. If no other theme conforms, as
-in a recording of one script, the verdict is `unknown`. A difference that has not recurred is within the claim, and always a gap.
+Each theme is a subject of the claim. If the recorder has chosen the themes, some are out of a client's reach, and have that as
+their excuse: those that are absent, that cannot be sent in full, or in which controllers may have written what a response differs
+in. A script that the user has chosen has no such excuse. Nor has a difference that has not recurred, or a theme that an option of
+the recorder would have sent.
 """
 
 import json
@@ -14,8 +15,11 @@ from typing import NamedTuple
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.run.reading.format import Conclusion
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.features import Feature, Support, merge_features
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key, note_tested, reject_wide_key
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
@@ -28,11 +32,13 @@ from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api i
 )
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.causes import Cause
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.same_answers import SAME_ANSWERS, RankedMismatch
-from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.tally import DISTURBED, describe_omissions
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.tally import DISTURBED, IN_THEME, describe_omissions
 from kubeproof.conformance.systems.kubernetes.recorded_responses.comparing import ComparingChecker
 from kubeproof.impl.release import Release
 
 BODY_MAX = 400
+NEEDS_CLUSTER = "these need cluster-wide objects"
+"""The start of the reason for a theme that the recorder omits until the user allows it."""
 
 
 class _Checked(NamedTuple):
@@ -42,6 +48,7 @@ class _Checked(NamedTuple):
     conclusion: Conclusion
     omitted: int
     foreign: set[str]
+    has_compared: bool
 
 
 class ThemesChecker(ComparingChecker):
@@ -62,7 +69,9 @@ class ThemesChecker(ComparingChecker):
         if exchange.script:
             if self._lines:
                 self._checked.append(self._conclude_script())
-            self._checker = ApiChecker(exchange.script.adapt_header(self._header), self.release, self._served)
+            self._checker = ApiChecker(
+                exchange.script.adapt_header(self._header), self.release, self._served, exchange.script.theme
+            )
             self._script = exchange.script
             self._lines = {}
         self._lines[line] = exchange
@@ -86,16 +95,44 @@ class ThemesChecker(ComparingChecker):
             remarks.insert(0, f"{len(unchecked)} of {len(themes)} themes are absent or unknown, and nothing is claimed of them")
         features = merge_features(feature for each in whole for feature in _list_features(each))
         gaps = [*(gap for each in whole for gap in each.conclusion.gaps), *unsent]
-        if any(theme.support is Support.CONFORMS for theme in themes):
+        is_default = bool(whole and whole[0].script and whole[0].script.is_everyday)
+        if is_default:
             gaps = [gap for gap in gaps if gap not in unsent and not gap.reason.endswith(DISTURBED)]
         first_of_kind = {gap.kind: gap for gap in reversed(gaps)}
-        return Conclusion(_choose_examples(checked), features, [*first_of_kind.values()], remarks, themes)
+        examples = _choose_examples(checked)
+        for example in examples:
+            finding = example.make_finding()
+            reject_wide_key(make_key(finding._replace(variant="")), make_key(finding))
+        subjects = self._account_for_themes(themes, whole, is_default=is_default)
+        return Conclusion(examples, features, [*first_of_kind.values()], remarks, themes, subjects)
+
+    def _account_for_themes(self, themes: list[Feature], whole: list[_Checked], *, is_default: bool) -> Account:
+        """Return the themes as the subjects of the claim, and note which accepted keys they would have shown."""
+        account = Account()
+        complete = set()
+        for theme in themes:
+            problem = f"the theme {theme.name} was not checked ({theme.detail})"
+            subject = Demand(DemandKind.CASE, theme.name, problem, "record it again without that obstacle")
+            account.demands.append(subject)
+            scripts = [each for each in whole if each.script and each.script.theme == theme.name]
+            keys = {make_key(mismatch.make_finding()) for each in scripts for mismatch in _list_mismatches(each.conclusion)}
+            is_partly_absent = theme.support is Support.ABSENT and any(each.has_compared for each in scripts)
+            if theme.support is Support.CONFORMS or keys - get_accepted_keys():
+                account.used.add(subject)
+            elif keys or is_partly_absent or (is_default and not theme.detail.startswith(NEEDS_CLUSTER)):
+                account.excused.add(subject)
+            if scripts and not any(each.omitted or each.conclusion.gaps for each in scripts):
+                complete.add(theme.name)
+        if not self._header.controllers:  # They hide fields.
+            note_tested(lambda key: key.partition(IN_THEME)[2] in complete)
+        return account
 
     def _conclude_script(self) -> _Checked:
         conclusion = self._checker.conclude()
         for mismatch in _list_mismatches(conclusion) if self._script else ():
             mismatch.steps = [_describe_request(each) for line, each in self._lines.items() if line <= mismatch.line]
-        return _Checked(self._script, conclusion, len(self._checker.tally.skipped), self._checker.tally.foreign)
+        tally = self._checker.tally
+        return _Checked(self._script, conclusion, len(tally.skipped), tally.foreign, self._checker.has_compared)
 
 
 def _list_features(checked: _Checked) -> list[Feature]:
@@ -110,15 +147,15 @@ def _list_mismatches(conclusion: Conclusion) -> list[RankedMismatch]:
 
 def _choose_examples(checked: list[_Checked]) -> list[RankedMismatch]:
     """Return the example of each cause that needs the fewest requests, the worst cause first."""
-    examples: dict[Cause, RankedMismatch] = {}
+    examples: dict[tuple[Cause, str], RankedMismatch] = {}
     for script, conclusion, *_ in checked:
         for mismatch in _list_mismatches(conclusion):
-            known = examples.get(mismatch.cause)
+            known = examples.get((mismatch.cause, mismatch.variant))
             # A repetition lacks some requests, such as the pauses, so it is no evidence of further causes.
             if known is None and script and script.repeats:
                 continue
             if known is None or len(mismatch.steps) < len(known.steps):
-                examples[mismatch.cause] = mismatch
+                examples[mismatch.cause, mismatch.variant] = mismatch
     return sorted(examples.values(), key=lambda mismatch: mismatch.cause.consequence)
 
 

@@ -7,6 +7,8 @@ from copy import deepcopy
 import pytest
 
 import kubeproof
+from kubeproof.conformance.run.settings.acceptance import accept_keys
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Comparison
 from tests.commands import run
 from tests.conformance.systems.kubernetes.recorded_responses.apiserver.test_api import A1, LINES, MAPS, check, config_map
 
@@ -157,3 +159,47 @@ def test_a_bad_file_of_differences_is_invalid(tmp_path, text, problem):
         (tmp_path / "a.toml").write_text(text)
     with pytest.raises(kubeproof.InvalidInput, match=problem):
         kubeproof.check("x", accepted=tmp_path / "a.toml")
+
+
+def mark(theme, lines):
+    return [
+        lines[0] | {"i": 0, "script": {"name": theme, "theme": theme}},
+        *(line | {"i": i} for i, line in enumerate(lines[1:], 1)),
+    ]
+
+
+def collect(path, lines, keys=()):
+    with accept_keys(keys) as acceptance:
+        return check(path, lines).verdict, acceptance
+
+
+def test_the_responses_after_an_accepted_write_are_compared(tmp_path):
+    rejected = [CREATE, PATCH | {"code": 500, "answer": None}]
+    _, first = collect(tmp_path / "x", [*rejected, GET])
+    assert collect(tmp_path / "x", [*rejected, GET], first.found)[0] == "holds"
+    assert collect(tmp_path / "x", [*rejected, GET | {"code": 403, "answer": None}], first.found)[0] == "violated"
+
+
+def test_an_accepted_status_covers_one_request_of_one_theme(tmp_path):
+    failed = GET | {"code": 500, "answer": None}
+    wide = "same_answers: configmaps get gets 500 for 200"
+    key = f"{wide} at request 1 in the theme a"
+    verdict, acceptance = collect(tmp_path / "x", mark("a", [CREATE, failed, GET]), [wide])
+    assert (verdict, acceptance.too_wide) == ("violated", {wide: [key]})
+    assert collect(tmp_path / "x", mark("a", [CREATE, failed, GET]), [key])[0] == "holds"
+    assert collect(tmp_path / "x", mark("a", [CREATE, failed, failed]), [key])[0] == "violated"
+    assert collect(tmp_path / "x", [*mark("a", [CREATE, failed]), *mark("b", [CREATE, failed])], [key])[0] == "violated"
+    for theme, tested in (("a", {key}), ("b", set())):
+        assert collect(tmp_path / "x", mark(theme, [CREATE, GET]), [key])[1].tested == tested
+
+
+def test_a_healthy_theme_does_not_vouch_for_one_that_was_not_compared(tmp_path):
+    unserved = mark("a", [{"method": "GET", "path": SECRETS, "code": 404}])
+    assert check(tmp_path / "x", [*unserved, *mark("b", [CREATE])]).verdict == "unknown"
+    assert check(tmp_path / "x", [*mark("everyday", [CREATE]), *unserved]).verdict == "holds"
+
+
+def test_the_items_after_a_missing_one_are_compared():
+    first, second = ({"metadata": {"name": name}, "data": name} for name in "ab")
+    differences = Comparison().iter_differences([first, second], [second | {"data": "c"}], "items")
+    assert [difference.field for difference in differences] == ["items[0]", "items[1].data"]
