@@ -106,8 +106,8 @@ def check(jobs: int | None, cluster: Cluster | None, report: Report, **values: A
     timeline of the incident, and --report draws that as an HTML page.
 
     Some violations, such as two leaders, only appear when logs are compared. So put the logs of one cluster, or of all
-    replicas of your own controller, into one folder, or name them with --merge. Otherwise logs are only checked together if
-    they show that they are of one cluster.
+    replicas of your own controller, into one folder, or name them with --merge. Ordinary logs that you name from one folder
+    are checked together, too. Other logs are only if they show that they are of one cluster.
 
     To let your own program write a trace, look up its format with `kubeproof help PAGE`. The page is checking-traces.md for a
     Raft library, client-histories.md for the clients of a store, and checking-against-specifications.md for any other program.

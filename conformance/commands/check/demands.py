@@ -11,6 +11,7 @@ from kubeproof.conformance.commands.shared_demands import share_demands
 from kubeproof.conformance.run.reading.format import CACHE_LAG, name_controller, name_profile
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
+from kubeproof.conformance.run.results.gaps import GapKind
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.names import join_names
@@ -39,12 +40,14 @@ def compare_with_candidates(result: Result, group: Group, check_together: Callab
             if (together.details.properties or {}).get(telltale) is Verdict.VIOLATED:
                 return result
             problem += f"they need not be parts of one recording, but together they would violate {together.property}"
+        elif doubt := next((gap for gap in together.gaps if gap.kind is GapKind.UNSETTLED), None):
+            problem += f"they need not be parts of one recording, but together they would not pass: {doubt.reason}"
         elif any(gap.depends_on_runner for gap in together.gaps):
             problem += f"their comparison has not ended: {together.message}"
         else:
             return result
     fix = "add --merge if they are all logs of one cluster for that time, and otherwise check each with a command of its own"
-    return add_demands(result, [Demand(DemandKind.FILE, own[-1], problem, fix)])
+    return add_demands(result, [Demand(DemandKind.PART, own[-1], problem, fix)])
 
 
 def add_shared_demands(jobs: Sequence[Job], options: CheckOptions) -> list[Job]:

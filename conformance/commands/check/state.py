@@ -22,6 +22,7 @@ _FIXES = {
     "data is lost, and stop all members first",
     Subject.API: "repair what keeps the API servers from starting, or from writing to etcd",
     Subject.ELECTION: "repair the candidates, or their access to an API server",
+    Subject.WITNESS: "make sure that the API servers and etcd run, and that this process has the right address and credentials",
     Subject.STORES: "run `etcdctl endpoint status` against each member. If two leaders have different cluster ids, take a backup "
     "of both sides, and then stop one",
     Status.CRASHED: "repair what makes the component exit",

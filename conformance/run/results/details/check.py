@@ -119,7 +119,7 @@ class StatePeriod(Struct, omit_defaults=True):
 
     subject: str
     """Of etcd: `member`, `cluster`, `leader`, `quorum`, `alarm` or `stores`. Of Kubernetes: `apiserver`, `api` for all of
-    these, `candidate` for a Lease, `election` for all of these, or `lease`."""
+    these, `candidate` for a Lease, `election` for all of these, `lease`, or `witness` for a process without a substitute."""
     name: str
     """The process or the Lease. It is empty for etcd or the API as a whole."""
     value: str

@@ -2,6 +2,8 @@
 
 Logs are of one cluster if they share such a name and a time. The name alone does not prove it: etcd derives its ids from its
 flags, so a cluster that is set up again has the same, and two excerpts of one audit log would hide the writes between them.
+
+Most ordinary logs have no such name. One of these belongs to the other logs in its folder, as it does if the user names that.
 """
 
 import re
@@ -19,6 +21,7 @@ from kubeproof.conformance.run.reading.format import Incomplete, Link, Recording
 from kubeproof.conformance.run.reading.ndjson import align_to_lines
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Splitter
+from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import has_sections
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
@@ -41,6 +44,10 @@ _ETCD_ID = re.compile(r"[0-9a-f]{12,16}")
 class _Marks:
     """What one input says about its cluster."""
 
+    folder: Path | None
+    """Where it is, if it is a plain file."""
+    is_ordinary: bool = False
+    """Whether it is the log of a component."""
     uids: set[bytes] = field(default_factory=set)
     ids: set[str] = field(default_factory=set)
     """Those of etcd's clusters and members."""
@@ -81,17 +88,41 @@ class _Marks:
 def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Link]:
     """Yield the pairs of inputs that are of one cluster, or may be."""
     marks = [_read_marks(recording, limits) for recording in recordings]
+    mixed = {one.folder for one, other in combinations(marks, 2) if _are_rivals(one, other)}
     for (first, one), (second, other) in combinations(enumerate(marks), 2):
         if one.first_events & other.first_events:
             continue
         shares_name = not (one.uids.isdisjoint(other.uids) and one.ids.isdisjoint(other.ids))
-        apart_s = max(one.start - other.end, other.start - one.end)
-        if shares_name and apart_s <= ROTATION_S:
+        apart_s = _measure_gap(one, other)
+        if (shares_name and apart_s <= ROTATION_S) or (one.folder not in mixed and _are_neighbours(one, other)):
             yield Link(first, second, is_certain=True)
         elif _may_be_related(one, other, apart_s, shares_name=shares_name):
             has_other_objects = bool(one.uids and other.uids) and not shares_name
             # Clusters that run at the same time, as those of parallel tests do, each count their own resourceVersions.
             yield Link(first, second, is_certain=False, telltale="revision_not_reused" if has_other_objects else "")
+
+
+def _measure_gap(one: _Marks, other: _Marks) -> float:
+    """Return the time between two inputs. It is negative if they overlap, and infinite if one has no span."""
+    return max(one.start - other.end, other.start - one.end)
+
+
+def _are_rivals(one: _Marks, other: _Marks) -> bool:
+    """Whether two files of a folder are of different clusters. A restore changes the id, too, but ends the old cluster."""
+    if one.folder != other.folder or not (one.clusters and other.clusters):
+        return False
+    return one.ids.isdisjoint(other.ids) and _measure_gap(one, other) <= 0
+
+
+def _are_neighbours(one: _Marks, other: _Marks) -> bool:
+    """Whether two files are in one folder, and one of them is an ordinary log that nothing else ties to a cluster."""
+    if one.folder is None or one.folder != other.folder or (one.ids and other.ids):
+        return False
+    if one.is_ordinary == other.is_ordinary:
+        return one.is_ordinary
+    # Otherwise one ordinary log would join the audit logs of unrelated recordings.
+    apart_s = _measure_gap(one, other)
+    return apart_s <= NEAR_S or apart_s == inf
 
 
 def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: bool) -> bool:
@@ -105,14 +136,17 @@ def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: 
 
 
 def _read_marks(recording: Recording, limits: Limits) -> _Marks:
-    marks = _Marks()
+    marks = _Marks(Path(recording.path).absolute().parent)
     components = ComponentLogs()
     parts: Iterable[Recording] = [recording]
     if is_folder(Path(recording.path)):
+        marks.folder = None
         parts = (Recording(part.path, part.read()) for part in Splitter(limits).split_folder(find_root(Path(recording.path))))
     for path, chunks in parts:
         with suppress(InvalidInput, Incomplete):  # Its check reports that.
             start = next(chunks, b"")
+            if has_sections(start):  # Such a text has a whole cluster.
+                marks.folder = None
             blocks = align_to_lines(chain([start], chunks), path, limits)
             if starts_with_events(start) or find_audit_event(start) >= 0:
                 marks.read_events(blocks)
@@ -120,4 +154,5 @@ def _read_marks(recording: Recording, limits: Limits) -> _Marks:
                 components.read(path, blocks)
     for log in components.finish(None):
         marks.read_entries(log.lines)
+    marks.is_ordinary = bool(components.paths)
     return marks

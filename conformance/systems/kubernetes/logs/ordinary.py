@@ -17,9 +17,10 @@ The checks of etcd's logs allow for these cases:
 
 from collections.abc import Collection, Mapping, Sequence
 
-from kubeproof.conformance.run.reading.format import CheckedTrace
+from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
+from kubeproof.conformance.run.settings.acceptance import make_key, reject_wide_key
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.logs.advice import add_advice
@@ -42,10 +43,11 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import find_stores
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, report_split
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_day_and_time
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
     UndatedCrash,
@@ -159,7 +161,7 @@ def add_ordinary_logs(
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
     of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
     account.findings[:0] = [
-        add_advice(finding._replace(code=COORDINATED, cause="") if entry in of_elections else finding, provider)
+        add_advice(_blame_coordination(entry, finding) if entry in of_elections else finding, provider)
         for entry, finding in blame_splits(outcomes.violations, state.splits)
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
@@ -191,6 +193,14 @@ def add_ordinary_logs(
     lines = sum(entry.count for log in all_logs for entry in log.lines) + components.skipped
     contents = f"{format_count(lines, 'line')} of {join_names(sorted(log.name for log in all_logs))}" if all_logs else ""
     return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), state
+
+
+def _blame_coordination(entry: Entry, finding: TraceFinding) -> TraceFinding:
+    """Return two leaders of a coordinated election. Their key for `--accepted` has the time, so that it hides no later ones."""
+    wide = finding._replace(code=COORDINATED, cause="")
+    narrow = wide._replace(variant=f"{entry.log.name} at {format_day_and_time(entry.time)}")
+    reject_wide_key(make_key(wide), make_key(narrow))
+    return narrow
 
 
 def _cite_unplaced_error(components: ComponentLogs) -> list[Gap]:

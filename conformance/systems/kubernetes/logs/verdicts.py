@@ -16,11 +16,12 @@ from kubeproof.conformance.run.results.details.check import CheckDetails, Incide
 from kubeproof.conformance.run.results.details.evidence import Evidence, FailedGuard, PropertyViolation
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, reject_wide_key
 from kubeproof.conformance.run.settings.names import JOINED, join_names
 from kubeproof.conformance.run.text.english import format_count, shortened
 from kubeproof.conformance.systems.kubernetes.logs.advice import FORMER_LEADER, add_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, format_timestamp
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Findings, LogFinding, name_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import (
     KEPT,
@@ -87,7 +88,8 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     for id_, (place, problem) in checker.controllers.invalid.items():
         account.gaps.append(cite_invalid(id_, place, problem, files))
     account.gaps += _list_mistyped(checker, files, account.checked)
-    overflowed = [id_ for id_ in checker.findings.overflowed if not checker.findings.is_violated(id_)]
+    # The user may accept all violations that were examined.
+    overflowed = [id_ for id_ in checker.findings.overflowed if is_accepting() or not checker.findings.is_violated(id_)]
     account.gaps += [
         Gap(GapKind.LIMIT, f"too many lines seem to violate {id_} to examine all", (id_,), limit=Limit.SIZE) for id_ in overflowed
     ]
@@ -96,13 +98,15 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
         result = result._replace(remarks=[*result.remarks, FOR_ONLY_CLIENT])
     end = max((clock.latest for clock in checker.context.clocks.all), default=0.0)
     periods = [*list_tenures(checker.shared.tenures, end, files.locate)]
-    elections: list[Period] = []
+    unsettled: list[Period] = []
+    witnesses: list[str] = []
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
         result, state = add_ordinary_logs(result, checker, components, tenures, periods, timeline, _recognize_provider(checker))
         periods += state.periods
-        elections = state.unfinished_elections
+        unsettled = state.unsettled
+        witnesses = state.witnesses
     for of_lease in tenures.values():
         leases.draw_tenures(of_lease, timeline, files.locate)
     servers.draw_silent_servers(checker.context, tenures, timeline, files.locate)
@@ -112,7 +116,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
             leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)
-    incident = _conclude_incident(account, timeline, periods, elections, files)
+    incident = _conclude_incident(account, timeline, periods, unsettled, witnesses, files)
     if not result.violations:
         result = result._replace(remarks=[*_recap_incident(incident, account), *result.remarks])
     leaders = [
@@ -171,12 +175,17 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
 
 
 def _conclude_incident(
-    account: Account, timeline: Timeline, periods: Sequence[Period], elections: Sequence[Period], files: Sources
+    account: Account,
+    timeline: Timeline,
+    periods: Sequence[Period],
+    unsettled: Sequence[Period],
+    witnesses: Sequence[str],
+    files: Sources,
 ) -> Incident:
     """Add the state of the control plane to the account, and return it with the timeline."""
     periods = [period for period in periods if is_plausible(period.start) and is_plausible(period.end)]
     outages = find_outages(periods)
-    account_for_state(account, periods, outages, [election for election in elections if is_plausible(election.start)])
+    account_for_state(account, periods, outages, [period for period in unsettled if is_plausible(period.start)], witnesses)
     return build_incident(timeline, periods, outages, files.paths)
 
 
@@ -203,7 +212,16 @@ def list_findings(checker: LogChecker, files: Sources, invariants: Sequence[str]
             findings.append(located if finding.code in TOLERATED else add_advice(located, provider))
     if checker.context.audited.is_test:
         findings.sort(key=rank_finding)
-    return findings + [_locate(finding, files) for name in invariants for finding in found[name]]
+    findings += [_locate(finding, files) for name in invariants for finding in found[name]]
+    return findings if checker.context.audited.is_test else [*map(_narrow_key, findings)]
+
+
+def _narrow_key(finding: TraceFinding) -> TraceFinding:
+    """A test repeats each mistake on objects of its own. In a cluster, the mistake on another object may have another cause."""
+    narrow = name_object(finding)
+    if not finding.excuse:
+        reject_wide_key(make_key(finding), make_key(narrow))
+    return narrow
 
 
 def _could_be_whole(checker: LogChecker, files: Sources) -> bool:

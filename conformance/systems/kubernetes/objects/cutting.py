@@ -6,6 +6,7 @@ CREDENTIAL_WORD = r"(?i:pass(?:word|wd|phrase)|secret|token|credentials?|cookie|
 _BEFORE_VALUE = re.compile(
     "|".join(
         (
+            r"(?P<type>\*(?:core|api|v\d\w{0,8})\.[A-Z]\w{0,63}: )",  # no value follows a type of Go, such as *core.Secret
             rf"{CREDENTIAL_WORD}(?:=|: ?)(?![\\\"']*<hidden)",
             rf"--[\w-]{{0,40}}{CREDENTIAL_WORD} ",
             r"\b(?i:sig|signature)=",  # a signed URL
@@ -19,7 +20,7 @@ _BEFORE_VALUE = re.compile(
 
 def cut_at_value(text: str) -> str:
     """Hide the rest of a concealed text from where a value may start whose end cannot be found."""
-    start = _BEFORE_VALUE.search(text)
+    start = next((found for found in _BEFORE_VALUE.finditer(text) if not found["type"]), None)
     return f"{text[: start.end()]}..." if start else text
 
 

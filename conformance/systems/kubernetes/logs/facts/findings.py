@@ -4,15 +4,19 @@ So verdicts.py can tell a property that holds from one whose violation these log
 the clocks, or on a store that has lost nothing, and are withdrawn if later lines refute that.
 """
 
+import re
 from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Hashable, Sequence
 from itertools import count
-from typing import NamedTuple, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import KEPT, MAX_SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+
+_GENERATED = re.compile(r"(?:-[bcdfghj-np-tv-xz2-9]{6,10})?-[bcdfghj-np-tv-xz24-9]{5}$|-(?=\D*\d)[bcdf4-9]{8,10}$")
+"""The random suffix of a pod, and the hash of a template."""
 
 
 class Named(Protocol):
@@ -67,6 +71,12 @@ class _Pending(NamedTuple):
         return self.finding._replace(evidence=[*lines.items(), *own], is_hazard=True)
 
 
+def name_object[FindingT: Finding[Any, Any]](finding: FindingT) -> FindingT:
+    """Return a finding whose key for `--accepted` names its object, without the parts that differ from run to run."""
+    names = [_GENERATED.sub("-*", about.name) for about in finding.objects[:1] if isinstance(about, ObjectName)]
+    return finding._replace(variant=" ".join([finding.variant, *names]).strip())
+
+
 class Findings:
     """What the rules have found, by property id. Only the `allowed` hazards excuse a finding.
 
@@ -119,7 +129,7 @@ class Findings:
         # too, since `conform apiserver` has further excuses.
         key: Hashable = finding.property, finding.code, finding.objects if self._audited.is_test else ()
         if is_accepting():  # Nor may an accepted difference hide a new one.
-            key = key, make_key(finding)
+            key = key, make_key(name_object(finding))
         group = self._groups[key]
         if len(group) >= MAX_SUSPECTED and not group[0].is_certain():
             group[:] = [pending for pending in group if pending.is_certain()]

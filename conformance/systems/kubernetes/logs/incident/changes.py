@@ -95,4 +95,6 @@ def _export_outage(outage: Outage, failures: Sequence[Period]) -> IncidentOutage
     implied = {_PROCESSES_OF.get(period.subject) for period in outage.others} - {_PROCESSES_OF.get(main.subject)}
     shown = [period for period in processes if period.subject not in implied or period.value != Status.FAILING]
     shown.sort(key=lambda period: period.subject is not Subject.MEMBER)
-    return IncidentOutage(**structs.asdict(_export_period(main)), parts=[*map(describe_period, [*shown, *outage.others])])
+    named = {period.name for period in processes}
+    others = [period for period in outage.others if period.subject is not Subject.WITNESS or period.name not in named]
+    return IncidentOutage(**structs.asdict(_export_period(main)), parts=[*map(describe_period, [*shown, *others])])

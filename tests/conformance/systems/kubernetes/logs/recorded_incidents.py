@@ -124,12 +124,15 @@ class Recording:
                 # This is about every candidate in these logs.
                 candidates = {pod for pod in pods.values() if pod.startswith(statement.name.removeprefix("kube-system/"))}
                 yield from (statement._replace(subject="candidate", name=pod) for pod in sorted(candidates))
+            elif statement.subject == "witness":
+                subject = "apiserver" if statement.name.startswith("kube-apiserver") else "candidate"
+                yield statement._replace(subject=subject, value="failing" if statement.value == "lost" else statement.value)
             else:
                 yield statement
         for state in incident.get("outages", []):
             outage = self._read_statement(state, pods)
             # A doubtful outage says only until when the logs show it, and that they show no recovery.
-            value = "doubtful" if outage.value in ("doubtful", "crashed") else "lost"
+            value = "doubtful" if outage.value in ("doubtful", "crashed") or outage.subject == "witness" else "lost"
             end = last_line if outage.is_open and value == "lost" else outage.end
             yield outage._replace(subject="outage", name="", value=value, end=end)
 
@@ -200,6 +203,11 @@ class Recording:
             and (statement.is_open if trouble.is_open else statement.end >= trouble.start)
             for statement in statements
         )
+
+    def ends_degraded(self):
+        """Whether each API server has failed a write shortly before the end, although some others may have succeeded."""
+        seconds = range(self.end - EVIDENT_S, self.end)
+        return all(any(self._get(server, "write", second) != "ok" for second in seconds) for server in self.servers)
 
     def is_split(self, time):
         return any(self._get(member, "data", time) == "separate" for member in MEMBERS)

@@ -130,7 +130,7 @@ def test_errors_change_no_verdict(tmp_path):
 def test_a_heartbeat_is_no_election(screen, tmp_path, logger, text):
     result = saved(tmp_path, {"kubelet": [(second, text) for second in (0, 7, 14, 21)]}, logger)
     [lane] = result.details.incident.lanes
-    assert not lane.bands
+    assert [band.what for band in lane.bands] == ["failing"]
     assert lane.marks[0].error == REFUSED
     screen(lane.marks[0].what, match=r"heartbeat \(4 times in 21.0 s")
 

@@ -53,7 +53,7 @@ def list_mistakes(recording, excerpt, statements, verdict):
         # A failing replica justifies a doubt in a part of the logs. All of them also show the replicas that work.
         has_all = excerpt == Excerpt(recording.start, recording.end)
         has_outage = not has_all or any(trouble.subject == "outage" for trouble in recording.list_evident(excerpt))
-        is_right = verdict is Verdict.UNKNOWN and has_outage
+        is_right = verdict is Verdict.UNKNOWN and (has_outage or recording.ends_degraded())
     else:
         # A part of the logs may have nothing to check.
         is_whole = excerpt.start == recording.start and not excerpt.omitted

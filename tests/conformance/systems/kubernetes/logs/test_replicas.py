@@ -121,7 +121,7 @@ def test_the_files_of_a_replica_are_joined(tmp_path, former, current):
         ({"api": CRASHED, "api-x": [(60, SERVES)], "api-y": [(60, SERVES)]}, [], True),
         ({"api-exited": CRASHED, "api": [(39, SERVES), (60, "anything")]}, ["api-exited"], False),
         ({"api-cp-a": CRASHED, "api-cp-b": [(60, SERVES)]}, ["api-cp-a"], False),
-        ({"api": [(35, SERVES)], "api-m02": CRASHED}, ["api-m02"], False),
+        ({"api": [(35, SERVES)], "api-m02": CRASHED}, ["api-m02", "api-m02"], False),
         ({"x": CRASHED, "y": [(60, ATTEMPTS)]}, ["x", ""], False),
         (three(a=misses("c", 60, 120), c=[(60, "panic: no")]) | {"y": repeat(SLOW, 70, 120)}, ["cp-c"], False),
     ],

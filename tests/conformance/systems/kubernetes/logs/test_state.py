@@ -1,6 +1,7 @@
 """The state of a control plane decides the headline and the verdict. Each outage has a twin that differs in one respect."""
 
 import json
+import tomllib
 from math import inf
 
 import pytest
@@ -136,7 +137,7 @@ PASSES = {
     "a disarmed alarm": (three(a=[(60, RAISED), (90, "alarm disarmed alarm=NOSPACE")]), "from 00:00:30 to 00:01:00"),
     "rejections cease": (three(a=[*repeat(REJECTED, 60, 90), (900, SLOW)]), "from 00:00:30 to 00:01:00"),
     "one API server": (
-        three() | {"kube-apiserver-1": repeat(NO_STORE, 60, 90), "kube-apiserver-2": [(40, "Adding GroupVersion")]},
+        three() | {"kube-apiserver-1": repeat(NO_STORE, 60, 90), "kube-apiserver-2": [(65, "Adding GroupVersion")]},
         "the requests of kube-apiserver-1 have been failing since 00:00:30",
     ),
     "an old crash of a server": (
@@ -245,11 +246,11 @@ def test_the_longest_outage_comes_first_and_repeats_do_not_hide_its_start(tmp_pa
     assert ("00:00:30", "cp-c becomes unreachable (94 times in 14 min)") in diagnosis.tables[0].rows
 
 
-@pytest.mark.parametrize(("key", "code"), [("control_plane_recovers: quorum", 0), ("control_plane_recovers: alarm", 2)])
-def test_a_user_can_accept_one_kind_of_outage(tmp_path, tmp_path_factory, key, code):
+@pytest.mark.parametrize(("key", "code"), [("quorum since 01-01 00:00:30", 0), ("quorum since 01-01 00:00:01", 2), ("quorum", 2)])
+def test_a_user_can_accept_one_outage(tmp_path, tmp_path_factory, key, code):
     saved(tmp_path, three(a=ALONE), klog)
     file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
-    file.write_text(f'"{key}" = "the test ends so"\n')
+    file.write_text(f'"control_plane_recovers: {key}" = "the test ends so"\n')
     done = run(["check", str(tmp_path), "--accepted", str(file)])
     assert done.returncode == code
     assert done.stdout.startswith(f"{'OUTAGE' if code else 'WARNING'}  etcd has had no quorum")
@@ -332,7 +333,7 @@ UNFINISHED_ELECTIONS = {
 SETTLED_ELECTIONS = {
     "a successor": {"cp-b": [*FOLLOWER, *follows(61, "b", "c", 3)]},
     "another member has a leader": three(b=loses("b"), c=wins(61, "c", 3)),
-    "a later write": {"cp-b": FOLLOWER, "one": [(40, ATTEMPTS), (66, ACQUIRES)]},
+    "a later write": {"cp-b": FOLLOWER, "kube-scheduler": [(40, ATTEMPTS), (66, ACQUIRES)]},
     "a shutdown": {"cp-b": [*FOLLOWER, (61, STOPS)]},
     "a removal": three(REMOVES_C, REMOVES_C, loses("c")),
     "a slow exit after a removal": {"cp-c": three(c=[(48, LEARNS_OF_REMOVAL), *loses("c")])["cp-c"]},
@@ -371,5 +372,7 @@ def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
 def test_only_a_related_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject, code):
     assert saved(tmp_path, logs, klog).verdict is Verdict.UNKNOWN
     file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
-    file.write_text(f'"control_plane_recovers: {subject}" = "the test ends so"\n')
+    run(["check", str(tmp_path), "--accepted", str(file), "--update-accepted"])
+    [key] = [key for key in tomllib.loads(file.read_text()) if key.startswith(f"control_plane_recovers: {subject} since")]
+    file.write_text(f'"{key}" = "the test ends so"\n')
     assert run(["check", str(tmp_path), "--accepted", str(file)]).returncode == code

@@ -6,20 +6,26 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.incident.state import alarms, holders, members, quorum, servers, splits, stalls
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import join_files
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.service import find_troubles
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import Store
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.successors import doubt_exits
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses import describe_bystanders, find_witnesses
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
 
 class State(NamedTuple):
-    """All periods, the evidence for each split, the elections that outlast the logs, their end, and what they leave open."""
+    """All periods, the evidence for each split, the end of the logs, and what they leave open."""
 
     periods: list[Period]
     splits: list[splits.Split]
-    unfinished_elections: list[Period]
+    unsettled: list[Period]
+    """The elections that outlast the logs, and the other failures of which these show too little."""
+    witnesses: list[str]
+    """The names of the processes that the claim is about."""
     end: float
     remarks: list[str]
 
@@ -32,9 +38,17 @@ def build_state(
     audited: Sequence[Period],
 ) -> State:
     """Return the state. `of_starts` are the errors of successful starts, and `audited` the holders of Leases in audit logs."""
-    end = max((line.last_time for log in logs for line in log.lines if is_plausible(line.time)), default=0.0)
-    writes = [line.time for log in logs for line in log.entries if line.kind in (Kind.ACQUIRES, Kind.RENEWS)]
-    writes = sorted([*writes, *(time for period in audited for time in (period.start, period.end))])
+    components = join_files(logs)
+    witnesses = [*find_witnesses(components)]
+    watched = {witness.name for witness in witnesses}
+    of_stores = {line.log.name: member.name for store in stores for member in store.members for line in member.lines}
+    bystanders = components.keys() - watched - of_stores.keys() if watched or of_stores else set()
+    # What other programs log ends no failure of the control plane.
+    lines = [line for log in logs if log.name not in bystanders for line in log.lines]
+    end = max((line.last_time for line in lines if is_plausible(line.time)), default=0.0)
+    renewals = [period for period in audited if period.name.endswith(ELECTED)]
+    writes = [line.time for line in lines if line.kind in (Kind.ACQUIRES, Kind.RENEWS)]
+    writes = sorted([*writes, *(time for period in renewals for time in (period.start, period.end))])
 
     periods = [*alarms.find_alarms(logs, writes, end)]
     found = []
@@ -51,8 +65,8 @@ def build_state(
         elif mismatch := splits.find_mismatch(store):
             periods.append(mismatch)
 
-    components = join_files(logs)
-    periods += servers.follow_servers(components, of_starts, writes, _list_repairs(periods), end)
+    repairs_of_etcd = _list_repairs(periods)
+    periods += servers.follow_servers(components, of_starts, writes, repairs_of_etcd, end)
     has_control_plane = bool(periods)
     for period in holders.follow_candidates(components, of_starts, audited, _list_repairs(periods), end):
         # A bundle also has the logs of operators. Their failure is named, but is no outage of the control plane.
@@ -60,7 +74,12 @@ def build_state(
             periods.append(period)
     periods += [period for of_lease in beliefs.values() for period in holders.list_holders(of_lease)]
     periods, remarks = doubt_exits(periods, logs)
-    return State(periods, found, elections, end, remarks)
+    troubles = find_troubles(witnesses, periods, renewals, repairs_of_etcd)
+    candidates = {belief.name for lease in beliefs if holders.is_of_control_plane(lease) for belief in beliefs[lease]}
+    if outside := bystanders - candidates:
+        remarks.append(describe_bystanders(outside))
+    names = watched | {member for name, member in of_stores.items() if name not in watched}
+    return State([*periods, *troubles.periods], found, [*elections, *troubles.unsettled], sorted(names), end, remarks)
 
 
 def _follow_store(store: Store, writes: list[float]) -> list[Period]:

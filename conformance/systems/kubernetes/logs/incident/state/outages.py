@@ -34,7 +34,7 @@ def find_outages(periods: Sequence[Period]) -> list[Outage]:
     """Return the outages, the worst first: one that continues, and then the longest."""
     failures = [period for period in periods if period.subject in SERVICES and period.is_failure]
     if shutdown := find_shutdown(periods):
-        failures = [period for period in failures if not _is_part_of(period, shutdown)]
+        failures = [period for period in failures if not accompanies(period, shutdown)]
     failures.sort(key=get_start, reverse=True)
     outages = []
     for whole in merge(failures):
@@ -70,8 +70,10 @@ def _join_stops(stops: Sequence[Period]) -> Period:
     return first.last_until(max(stop.start for stop in stops if stop.start - servers[-1].start <= SHUTDOWN_S))
 
 
-def _is_part_of(failure: Period, shutdown: Period) -> bool:
+def accompanies(failure: Period, shutdown: Period) -> bool:
     """Whether a failure is only what the processes log that are stopped later than others."""
+    if failure.value == Status.STOPPED:
+        return shutdown.start - failure.start <= SHUTDOWN_S
     # If logs are missing, the shutdown may have begun with their members.
     is_unseen = (failure.subject, failure.value) == (Subject.QUORUM, Status.DOUBTFUL) and failure.is_open
     has_begun = failure.start >= shutdown.start - (QUIET_S if is_unseen else CLOCKS_DIFFER_S)

@@ -36,6 +36,8 @@ class Subject(StrEnum):
     ALARM = "alarm"
     API = "api"
     ELECTION = "election"
+    WITNESS = "witness"
+    """A process that fails, and for which no replica stands in."""
     MEMBER = "member"
     API_SERVER = "apiserver"
     CANDIDATE = "candidate"
@@ -64,7 +66,7 @@ class Status(StrEnum):
 
 
 PROCESSES = (Subject.MEMBER, Subject.API_SERVER, Subject.CANDIDATE)
-SERVICES = (Subject.QUORUM, Subject.ALARM, Subject.API, Subject.ELECTION)
+SERVICES = (Subject.QUORUM, Subject.ALARM, Subject.API, Subject.ELECTION, Subject.WITNESS)
 _HEALTHY = (Status.UP, Status.SERVING, Status.PRESENT, Status.REMOVED)
 
 

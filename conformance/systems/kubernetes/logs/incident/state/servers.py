@@ -64,7 +64,7 @@ def follow_servers(
         lines = _drop_false_starts(logged)
         exits = require_survival(find_exits(Subject.API_SERVER, name, lines, _is_serving), lines, _is_serving, end)
         exits = [part for period in exits for part in _split_at_stuck_start(period, lines)]
-        errors = [line for line in _list_general_errors(lines) if line not in of_starts]
+        errors = [line for line in list_general_errors(lines) if line not in of_starts]
         series = find_failing(Subject.API_SERVER, name, errors, find_known_end(lines, end))
         failing = [close_if_repaired(period, repairs) for period in series]
         down = [*exits, *subtract(failing, [period.span for period in exits])]
@@ -125,7 +125,7 @@ def close_if_repaired(period: Period, repairs: list[float]) -> Period:
     return period.close() if repair < period.span[1] else period
 
 
-def _list_general_errors(lines: Sequence[Entry]) -> Iterator[Entry]:
+def list_general_errors(lines: Sequence[Entry]) -> Iterator[Entry]:
     """Yield the errors that concern requests of any kind. A heartbeat writes only a Lease, which a webhook may hold up."""
     webhooks = sorted(line.time for line in lines if "failed calling webhook" in line.error)
     for line in lines:

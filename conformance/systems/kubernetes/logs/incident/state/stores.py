@@ -13,10 +13,11 @@ from operator import attrgetter
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.views import View, follow_member
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, KUBERNETES
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import KUBERNETES
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import LEASE_KINDS, Cluster
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
     APPLIES_SLOWLY,
+    ETCD,
     FAILS_TO_START,
     SYNCS_SLOWLY,
     Kind,

@@ -7,14 +7,16 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kubeproof.conformance.run.reading.format import TraceFinding
 from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import try_accept
+from kubeproof.conformance.run.settings.acceptance import note_tested, reject_wide_key, try_accept
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, find_shutdown
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, accompanies, find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.splits import Side, Split
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.wording import describe_period
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_day_and_time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ONE_STORE, RECOVERS, Outcomes
 
@@ -51,37 +53,75 @@ def _describe_side(side: Side) -> str:
 
 
 def account_for_state(
-    account: Account, periods: Sequence[Period], outages: Sequence[Outage], elections: Sequence[Period]
+    account: Account, periods: Sequence[Period], outages: Sequence[Outage], unsettled: Sequence[Period], witnesses: Sequence[str]
 ) -> None:
     """Add a gap for what continues, unless the user accepts it. Recovery holds if the logs show one, or a shutdown.
 
-    `elections` are those of Raft that outlast the logs. One is accepted under the key of the outage that it may become.
+    `unsettled` and `witnesses` are those of the State.
     """
-    failing = [outage.main for outage in outages if outage.main.is_open]
-    lasting = [(RECOVERS, period, describe_period(period, " UTC")) for period in failing]
-    for election in elections:
-        if not any(_may_be_same_event(period, election) for period in failing):
-            lasting.append((RECOVERS, election, _describe_election(election)))
+    failing = [[period for period in (outage.main, *outage.others) if period.is_open] for outage in outages]
+    lasting = [(RECOVERS, parts, describe_period) for parts in failing if parts]
+    shutdown = find_shutdown(periods)
+    for period in unsettled:
+        is_known = any(_may_be_same_event(part, period) for parts in failing for part in parts)
+        if not is_known and not (shutdown and period.subject is Subject.WITNESS and accompanies(period, shutdown)):
+            lasting.append((RECOVERS, [period], _describe_unsettled))
     mismatches = [period for period in periods if (period.subject, period.value) == (Subject.STORES, Status.DOUBTFUL)]
-    lasting += [(ONE_STORE, period, describe_period(period, " UTC")) for period in mismatches]
-    for id_, period, sentence in reversed(lasting):
-        if try_accept(Finding(id_, sentence), account, f"{id_}: {period.subject} {period.name}".strip()):
-            account.outside[id_] = "the file of --accepted allows that the logs end in this state"
-        else:
-            account.gaps.insert(0, Gap(GapKind.UNSETTLED, sentence, (id_,), period.place))
+    lasting += [(ONE_STORE, [period], describe_period) for period in mismatches]
+
+    gaps = []
+    for id_, parts, describe in lasting:
+        # Each part needs a key, since it may have a cause of its own. The first one stands for the others in the result.
+        new = [part for part in parts if not _try_accept(id_, part, describe(part, " UTC"), account)]
+        gaps += [Gap(GapKind.UNSETTLED, describe(part, " UTC"), (id_,), part.place) for part in new[:1]]
+    account.gaps[:0] = gaps
     failures = [period for period in periods if period.is_failure]
     has_recovered = bool(outages) or (bool(failures) and not any(period.is_open for period in failures))
-    if not lasting and (has_recovered or find_shutdown(periods)):
+    if not lasting and (has_recovered or shutdown):
         account.checked.append(RECOVERS)
 
+    down = {period.name for period in (*failures, *unsettled) if period.is_open and period.value != Status.STOPPED}
+    for name in witnesses:
+        subject = Demand(DemandKind.PROCESS, name, f"nothing shows that {name} works again", "add later logs")
+        account.demands.append(subject)
+        if name not in down:
+            account.used.add(subject)
+        elif not gaps:  # A replica stands in for it, the cluster is shut down, or the user accepts its failure.
+            account.excused.add(subject)
+    # Only the logs with the start of an outage can show that it has ended.
+    ended = {_make_key(RECOVERS, period) for outage in outages for period in (outage.main, *outage.others) if not period.is_open}
+    note_tested(ended.__contains__)
 
-def _may_be_same_event(outage: Period, election: Period) -> bool:
-    """Whether an outage is that of the election's store, or of a service that has failed since the store lost its leader."""
-    if outage.subject is Subject.QUORUM:
-        return outage.name == election.name
-    return outage.subject is not Subject.ALARM and outage.start >= election.start - LAG_S
+
+def _make_key(id_: str, period: Period) -> str:
+    return f"{_make_timeless_key(id_, period)} since {format_day_and_time(period.start)}"
 
 
-def _describe_election(election: Period) -> str:
-    lack = describe_period(election, " UTC")
-    return f"{lack}, and the logs end too soon to tell an election from an outage: add later logs of the members"
+def _make_timeless_key(id_: str, period: Period) -> str:
+    return f"{id_}: {period.subject} {period.name}".strip()
+
+
+def _try_accept(id_: str, period: Period, sentence: str, account: Account) -> bool:
+    """Whether the user accepts this very failure. A key without its time would accept each later one, whatever its cause."""
+    key = _make_key(id_, period)
+    reject_wide_key(_make_timeless_key(id_, period), key)
+    is_accepted = try_accept(Finding(id_, sentence), account, key)
+    if is_accepted:
+        account.outside[id_] = "the file of --accepted allows that the logs end in this state"
+    return is_accepted
+
+
+def _may_be_same_event(outage: Period, unsettled: Period) -> bool:
+    """Whether an outage is that of the same store or process, or of a service that has failed since the store lost its leader."""
+    if outage.subject is unsettled.subject:
+        return outage.name == unsettled.name
+    return unsettled.subject is Subject.QUORUM and outage.subject is not Subject.ALARM and outage.start >= unsettled.start - LAG_S
+
+
+def _describe_unsettled(period: Period, zone: str) -> str:
+    state = describe_period(period, zone)
+    if period.subject is Subject.QUORUM:
+        return f"{state}, and the logs end too soon to tell an election from an outage: add later logs of the members"
+    if period.value == Status.STOPPED:
+        return f"{state}, while the rest of the control plane runs on: add the log of the replica that has taken over"
+    return f'{state} with "{period.error}", and the logs end too soon to tell a retry from an outage: add later logs'

@@ -69,6 +69,9 @@ _PHRASES: dict[tuple[Subject | None, str | None], Phrases] = {
         "the requests of {name} start to fail",
         "the requests of {name} stop failing",
     ),
+    (Subject.WITNESS, Status.FAILING): Phrases("the requests of {name} have been failing", "the requests of {name} failed"),
+    (Subject.WITNESS, Status.CRASHED): Phrases("{name} has exited, and has been down", "{name} exited, and was down"),
+    (Subject.WITNESS, Status.LOST): Phrases("{name} has lost its Lease, and has not worked", "{name} lost its Lease"),
     (Subject.CANDIDATE, Status.FAILING): Phrases(
         "the requests of {name} for its Lease have been failing",
         "the requests of {name} for its Lease failed",

@@ -40,6 +40,7 @@ OVER_QUOTA = "reports NOSPACE, since etcd's database exceeds its quota"
 DISK_FAILS = "cannot use its disk"
 _CERTIFICATE = "reports a rejected certificate"
 _UNAUTHENTICATED = "reports rejected credentials"
+_FORBIDDEN = "gets Forbidden"
 _NO_CONNECTION = "cannot connect"
 _TIMES_OUT = "gets no response in time"
 _REST = r'(?:(?! [\w@.-]{1,64}=)[^"\\\n]){0,200}'
@@ -65,11 +66,11 @@ KNOWN_ERRORS = (
     *_list_errors(Depth.ROOT, _UNAUTHENTICATED, "invalid bearer token", "Node password rejected"),
     *_list_errors(Depth.ROOT, "cannot join etcd", "not a member of the etcd cluster"),
     # It is normal that a terminating namespace rejects new content.
-    KnownError(Depth.ROOT, "gets Forbidden", " is forbidden: ", f"{_OBJECT}is forbidden: (?!unable to create new).{{1,400}}"),
+    KnownError(Depth.ROOT, _FORBIDDEN, " is forbidden: ", f"{_OBJECT}is forbidden: (?!unable to create new).{{1,400}}"),
     KnownError(Depth.ROOT, "is blocked by a webhook", "failed calling webhook", "failed calling webhook.{1,600}"),
     KnownError(Depth.ROOT, "is blocked by a webhook", "denied the request", r"admission webhook \S{1,255} denied .{1,400}"),
     KnownError(Depth.SYMPTOM, _UNAUTHENTICATED, "Unauthorized", r'(?:^|: |err(?:or)?="?)(?P<quoted>Unauthorized)\b'),
-    KnownError(Depth.SYMPTOM, "gets Forbidden", "Forbidden", r'(?:^|: |err(?:or)?="?)(?P<quoted>Forbidden)\b(?!:)'),
+    KnownError(Depth.SYMPTOM, _FORBIDDEN, "Forbidden", r'(?:^|: |err(?:or)?="?)(?P<quoted>Forbidden)\b(?!:)'),
     KnownError(
         Depth.SYMPTOM,
         "gets an error from etcd",
@@ -91,6 +92,19 @@ KNOWN_ERRORS = (
 _FIELD = re.compile(r'\berr(?:or)?=(?:"(?P<quoted>(?:[^"\\]|\\.){1,2000})|(?P<bare>.{1,2000}))')
 _AFTER_COLON = re.compile(r"(?:, will retry in \S{1,16})?(?:,? err(?:or)?)?: (?P<bare>.{1,2000})")
 _NEXT_FIELD = re.compile(r" [\w@.-]{1,64}=")
+_OF_THE_API = re.compile(
+    r'(?:Get|Put|Post|Patch|Delete) \\*"?https?://[^/\s]{1,255}/'
+    r'(?:api/v1|apis?[\\"]|apis/(?:apps|batch|[\w.]{1,64}\.k8s\.io)/|\w{1,8}\?timeout=)'
+    r"|ailed to list \*v1\.(?:Pod|Node|Service): |is forbidden: User |(?:: |err=\")Unauthorized\b"
+    r"|dial tcp \S{1,255}:(?:6443|6444|9345|2379):"
+)
+"""A request to the API, its rejection of an identity, or the ports of the API, of the supervisor of k3s and RKE2, and of etcd."""
+_OF_SOMETHING_ELSE = re.compile(
+    r"webhook|[Pp]robe|[Ii]mage|metrics|PartialObjectMetadata|failing or missing response|no relationship found"
+    r"|createTransport|Unable to authenticate|cancell?ed(?! while| \(Client)|resource version"
+)
+"""Such an error concerns an extension, a container, one object, one member of etcd, or another client."""
+_URL_PATH = re.compile(r"(?<=/api)\S+")
 _REJECTED_FLAG = re.compile(rf'{REJECTED_VALUE.pattern}.{{1,2000}}?" for (?:\\*+"|flag )-')
 
 
@@ -106,6 +120,17 @@ def rate_error(error: str) -> Depth:
         return Depth.NONE
     known = classify_error(error)
     return known.depth if known else Depth.SYMPTOM
+
+
+def is_about_the_api(line: str) -> bool:
+    """Whether an error says that its process cannot use the API or etcd. Components log many errors of other requests."""
+    return bool(_OF_THE_API.search(line)) and not _OF_SOMETHING_ELSE.search(_URL_PATH.sub("", line))
+
+
+def is_access_error(error: str) -> bool:
+    """Whether a request has not got past the address and the credentials of a server, so that etcd plays no part in it."""
+    known = classify_error(error)
+    return known is not None and known.meaning in (_NO_CONNECTION, _CERTIFICATE, _UNAUTHENTICATED, _FORBIDDEN)
 
 
 def quote_error(text: str, message_end: int) -> str:

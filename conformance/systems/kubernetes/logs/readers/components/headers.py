@@ -152,7 +152,8 @@ def _read_text(line: str, *, is_envelope: bool = False) -> Message:
     if klog := KLOG.search(line, 0, at + len("F0102 03:04:05.000000 1234567 ")):
         own = Message(found, read_klog(klog), Origin(file=file, pid=klog["pid"]))
         end = 0 if _CUT_KLOG.fullmatch(line, 0, klog.start()) else klog.start()
-    elif structured := _OWN_FIELDS.search(line, 0, at):
+    # After a level in plain text, such a field belongs to the message, as "backoff time=10ms" of Vault does.
+    elif (structured := _OWN_FIELDS.search(line, 0, at)) and not _OWN_LEVEL.search(line, 0, structured.start() + 1):
         time = _OWN_TIME.search(line, structured.start())
         own = Message(found, read_value(time[1] or time[2]) if time else None, Origin(file=file))
         end = structured.start()

@@ -23,8 +23,9 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors imp
     shorten_error,
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, OF_FAILURE
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import OF_FAILURE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
+    ETCD,
     FAILS_TO_START,
     PRINTED,
     Kind,

@@ -6,9 +6,8 @@ records.py selects a few such lines of each block, and headers.py reads them wit
 
 import re
 
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import OF_K3S, Kind, MessageMatch, Pattern
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import ETCD, OF_K3S, Kind, MessageMatch, Pattern
 
-ETCD = "etcd"
 KUBERNETES = "Kubernetes"
 _ETCD_PACKAGE = (
     r"(?:etcdserver|etcdmain|etcdhttp|rafthttp|raft|embed|mvcc|backend|wal|snap|membership|v3rpc|traceutil|fileutil|netutil|txn)"
@@ -17,6 +16,8 @@ _TEXT = r"(?P<text>.{1,2000})"
 _MESSAGE = r"(?P<text>.{1,2000}?)"
 _HEADERS = (
     (KUBERNETES, rf"(?<![a-z])(?P<level>[IWE])\d{{4}} [\d:.]{{8,18}} {{1,8}}\d{{1,10}} (?P<other>\S{{1,255}}\.go:\d+)\] {_TEXT}"),
+    # Other libraries, such as dragonboat, use the logger of etcd 3.3, and have a package of this name, too.
+    ("", rf"\d (?P<level>[CEWNID]) \| (?P<other>raft): {_TEXT}"),
     (ETCD, rf"\d (?P<level>[CEWNID]) \| (?P<other>(?:pkg/)?{_ETCD_PACKAGE}[\w/]{{0,64}}): {_TEXT}"),
     (ETCD, rf"\t(?P<level>[a-z]{{4,5}})\t(?P<other>{_ETCD_PACKAGE}/\w{{1,64}}\.go:\d+)\t{_TEXT}"),
     # headers.py has appended the fields of JSON to the message. Kubernetes' JSON has a verbosity unless it is an error.

@@ -148,7 +148,7 @@ _LAST_WORDS = (
 )
 """kube-controller-manager and the operators that Kubebuilder generates log these as errors, and then exit."""
 _LAST_LINE = r"(?P<other>{}(?:s| context)?)"
-_DAEMON = r"(?:etcd|k3s|rke2|kube-|consul|nomad|vault)[\w-]{0,30}"
+_DAEMON = r"(?:etcd|k3s|rke2|k0s|kubelet|kube-|consul|nomad|vault)[\w-]{0,30}"
 _STATUS = r"status=(?!0/|15/|143)\d+(?:/\w+)?"
 _BAD_WAL = "reports a corrupt write-ahead log"
 _BAD_SNAPSHOT = "reports a corrupt or missing snapshot"
@@ -156,6 +156,7 @@ _BAD_DATABASE = "reports a corrupt database file"
 _PANICS = "panics"
 FATAL = "exits with a fatal error"
 _UNANSWERED = "(?:code = DeadlineExceeded|code = Unavailable|latest balancer error)"
+_NOT_ROUTINE = rf"(?!{_GAP}(?:cancell?ed|resource version))"
 _NO_STORE = "gets no response from etcd"
 _NO_HEARTBEAT = "cannot renew its heartbeat"
 OF_K3S = r'(?:(?:k3s|rke2)[\w-]{0,16}\[\d{1,10}\]: time="[\dT:.-]{19,29}|(?<!\]: )time="[\dT:-]{19})(?:Z|[+-][\d:]{5})" level='
@@ -168,9 +169,14 @@ _BAD_FLAG = rf"{_UNLOGGED}(?:Error: )?(?:{_OF_FLAGS}){_GAP}"
 _UNQUOTED = r"^(?!\t)(?!.{0,1000}?\.go:\d+\] .{0,1000}?\.go:\d+\] ).{0,1000}?"
 """minikube and operators quote the first lines of a failed container: indented, or after a header of their own."""
 _FOR_AUTHENTICATION = "(?:.{1,32}?(?P<other>tokens|client-ca|RequestHeader))?"
+ETCD = "etcd"
 API_SERVER = "kube-apiserver"
 MANAGER = "kube-controller-manager"
 SCHEDULER = "kube-scheduler"
+KUBELET = "kubelet"
+BUNDLE = "k3s or RKE2"
+MINIKUBE = "minikube start"
+REPORTS = "is reported to have exited"
 FAILS_TO_START = "fails to start"
 NO_LEADER = "reports that there is no leader"
 IS_REMOVED = "reports that a member was removed from the cluster"
@@ -308,8 +314,8 @@ PATTERNS = (
     _pattern(Kind.CRASHES, "command failed", r'\brun\.go:\d{1,5}\] "(?P<other>command failed)"', FATAL),
     _pattern(Kind.CRASHES, "command failed", r"^(?P<other>command failed)(?=.{0,255} caller=cli/run\.go)", FATAL),
     *[_pattern(Kind.CRASHES, month, _KLOG_FATAL, FATAL) for month in ("F0", "F1")],
-    _quote(Kind.CRASHES, "Main process exited", rf"{_DAEMON}\.service: Main process exited, code=\w+, {_STATUS}", "reports"),
-    _quote(Kind.CRASHES, "Killed process ", rf"[Oo]ut of memory: Killed process \d+ \({_DAEMON}\)", "reports"),
+    _quote(Kind.CRASHES, "Main process exited", rf"{_DAEMON}\.service: Main process exited, code=\w+, {_STATUS}", REPORTS),
+    _quote(Kind.CRASHES, "Killed process ", rf"[Oo]ut of memory: Killed process \d+ \({_DAEMON}\)", REPORTS),
     _pattern(
         Kind.HINT,
         "heartbeat on time",
@@ -344,13 +350,16 @@ PATTERNS = (
     _pattern(Kind.BEGINS, "Starting Kubernetes Scheduler", f"{_UNQUOTED}Starting Kubernetes Scheduler", SCHEDULER),
     _pattern(Kind.BEGINS, '"Starting" version', rf'{_UNQUOTED}controllermanager\.go:\d+\] "Starting" version', MANAGER),
     _pattern(Kind.BEGINS, "external host was not specified", f"{_UNQUOTED}external host was not specified", API_SERVER),
-    _pattern(Kind.READY, "uccessfully ", "Successfully registered node"),
-    _pattern(Kind.READY, "ready to serve client requests"),
+    _pattern(Kind.BEGINS, 'msg="Starting ', r'msg="Starting (?:k3s|rke2)(?: agent)? v\d', BUNDLE),
+    _pattern(Kind.READY, "uccessfully ", "Successfully registered node", KUBELET),
+    _pattern(Kind.READY, "ready to serve client requests", "", ETCD),
     _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
     _pattern(Kind.SERVES, "Starting APIServiceRegistrationController"),
     _pattern(Kind.DRAINS, "Shutting down kubernetes service endpoint reconciler"),
     _pattern(Kind.STORE_ERROR, "unary invoker failed", f"retrying of unary invoker failed(?={_GAP}{_UNANSWERED})", _NO_STORE),
     *map(_match_error, KNOWN_ERRORS),
+    # Each API server has these kinds, so any error is one of the server or of the way to it.
+    _pattern(Kind.ERROR, "ailed to list *", rf"ailed to list \*v1\.(?:Pod|Node|Service)(?=: {_NOT_ROUTINE})", "cannot list"),
     *[_pattern(Kind.PRINTS, words, PRINTED) for words in ("Error: ", "exec /", "exec user process")],
 )
 _KEYWORDS = tuple({pattern.keyword: None for pattern in PATTERNS})

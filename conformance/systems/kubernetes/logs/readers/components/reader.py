@@ -22,7 +22,12 @@ from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import SIMULTANEOUS_S, Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import quote_error, quote_known_error, shorten_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import (
+    is_about_the_api,
+    quote_error,
+    quote_known_error,
+    shorten_error,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
@@ -37,11 +42,13 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words
     quote_printed,
     select_exits,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD, OF_FAILURE, match_header
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import OF_FAILURE, match_header
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
+    ETCD,
     FAILS_TO_START,
     FAILURES,
     FATAL,
+    MINIKUBE,
     Kind,
     MessageMatch,
 )
@@ -55,6 +62,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.records im
 )
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import join_replicas
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import find_roles, is_named_after
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.supervisors import assign_exits
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.wrappers import join_wrappers
 
@@ -71,10 +79,12 @@ _REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT, Kind.FOREIGN, *_ERRORS)
 _UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM, Kind.OTHER_RAFT)
 _SIGNS = (b"leaderelection.go", b" at term ")
 """Ordinary lines about leaders have these words, and audit events hardly ever."""
-_WRITERS = {"Last Start": "minikube start"}
+_WRITERS = {"Last Start": MINIKUBE}
 """The sections of `minikube logs` that are not named after the program that has written them."""
 _STRUCTURED = re.compile(r'"((?:[^"\\]|\\.)+)"(?: [\w.-]+=|$)')
 _FIELDS = re.compile(r" [\w@.-]{1,64}=|\t\{")
+_RACE = re.compile("has been modified|already exists")
+"""The API has served such a request for a Lease, and another process was faster."""
 _LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
 
 
@@ -281,6 +291,7 @@ class ComponentLogs:
             self._add_last_words()
         logs = join_wrappers([log for log in self._logs.values() if log.entries])
         complete_dates(logs, near)
+        logs = assign_exits(logs)
         name_logs(logs)
         for log in logs:
             _name_servers(log)
@@ -334,7 +345,7 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
     elif pattern.kind in (*FAILURES, Kind.CORRUPT):
         entry.error = quote_error(found.text, len(found.text)) or other.strip()
     elif pattern.kind is Kind.ERROR:
-        entry.error = quote_known_error(found.text)
+        entry.error = quote_known_error(found.text) or quote_error(found.text, found.end)
     elif pattern.kind is Kind.COMPLAINS:
         entry.error = _quote_complaint(found)
     elif (
@@ -343,6 +354,10 @@ def _make_entry(log: Log, line: int, found: MessageMatch, time: Time, pid: str) 
         and OF_FAILURE.search(said := _quote_complaint(found))
     ):
         entry.warning = said
+    if pattern.kind in (Kind.ERROR, Kind.COMPLAINS):
+        entry.is_unserved = is_about_the_api(found.text)
+    elif pattern.kind in (Kind.LEASE_ERROR, Kind.HEARTBEAT):
+        entry.is_unserved = not _RACE.search(found.text)
     if groups.get("last_term"):
         entry.last = tuple(int(digits) for name in ("last_term", "last_index") if (digits := groups.get(name)))
         entry.offered = tuple(int(digits) for name in ("offered_term", "offered_index") if (digits := groups.get(name)))
@@ -376,7 +391,7 @@ def _append(log: Log, entry: Entry) -> None:
     if entry.kind in (Kind.REACHABLE, Kind.DISARMS):
         log.bursts.clear()  # What follows a recovery is no repetition of what preceded it.
     if entry.kind in _REPEATED:
-        key = entry.kind, entry.hint or entry.other
+        key = entry.kind, entry.hint or entry.other, entry.is_unserved
         first = log.bursts.get(key)
         if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else SIMULTANEOUS_S):
             first.count += 1

@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterable
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import ETCD
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
     API_SERVER,
     APPLIES_SLOWLY,
+    ETCD,
     MANAGER,
     SCHEDULER,
     SYNCS_SLOWLY,

@@ -1,0 +1,158 @@
+"""Each witness that fails where its log ends prevents a pass, until something shows service. Nothing unrelated does."""
+
+import tomllib
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.objects.cutting import cut_at_value
+from tests.conformance.check.screens import diagnose
+from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, pod_spec
+from tests.conformance.systems.kubernetes.logs.test_components import klog, saved
+from tests.conformance.systems.kubernetes.logs.test_state import ALONE, NO_STORE, SERVES, STOPS, repeat, three
+
+URL = 'Get "https://192.0.2.1:8443/api/v1/pods?limit=500"'
+REFUSED = f"failed to list *v1.Pod: {URL}: dial tcp 192.0.2.1:8443: connect: connection refused"
+CLOSED = f"failed to list *v1.Pod: {URL}: EOF"
+FORBIDDEN = 'failed to list *v1.Node: nodes is forbidden: User "nobody" cannot list resource "nodes"'
+PROBE = 'Probe failed: Get "http://192.0.2.9:80/api/v1/health": dial tcp 192.0.2.9:80: connect: connection refused'
+BEGINS = "Starting Kubernetes Scheduler"
+ATTEMPTS = "attempting to acquire leader lease kube-system/kube-scheduler..."
+ACQUIRES = "successfully acquired lease kube-system/kube-scheduler"
+LOSES = "failed to renew lease kube-system/kube-scheduler: context deadline exceeded"
+TERMINATES = "Requested to terminate"
+REGISTERS = "Successfully registered node"
+SYNCED = "Caches are synced for autoregister"
+LEADER = [(40, ATTEMPTS), (41, ACQUIRES)]
+FAILING = repeat(REFUSED, 60, 120, 5)
+SHUT_DOWN = three([(55, STOPS)], [(56, STOPS)], [(57, STOPS)])
+
+# Each case has logs that must not pass, and the logs that replace some of these to show service.
+CASES = {
+    "a wrong address": (
+        {"kube-scheduler": [(59, BEGINS), *FAILING]},
+        {"kube-scheduler": [(59, BEGINS), *FAILING, (125, ATTEMPTS)]},
+    ),
+    "no permission": (
+        {"kube-scheduler-cp-b": repeat(FORBIDDEN, 60, 120, 5)},
+        {"kube-scheduler-cp-a": LEADER},
+    ),
+    "a balancer without servers": (
+        {"kubelet": repeat(CLOSED, 60, 120, 5)},
+        {"kubelet": [*repeat(CLOSED, 60, 120, 5), (150, "SyncLoop ADD")]},
+    ),
+    "a dead server": ({"kubelet": FAILING}, {"kube-apiserver": [(120, SERVES), (121, SYNCED)]}),
+    "a lost Lease": (
+        {"kube-scheduler-cp-a": [*LEADER, (100, LOSES)], "kube-scheduler-cp-b": [(45, ATTEMPTS)]},
+        {"kube-scheduler-cp-b": [(45, ATTEMPTS), (108, ACQUIRES)]},
+    ),
+    "a crash of a kubelet": ({"kubelet": [(60, "panic: no")]}, {"kubelet": [(60, "panic: no"), (70, REGISTERS)]}),
+    "a short excerpt": ({"kubelet": repeat(REFUSED, 60, 63, 1)}, {"kubelet": [*repeat(REFUSED, 60, 63, 1), (64, REGISTERS)]}),
+    "a start after a shutdown": (SHUT_DOWN | {"kubelet": repeat(REFUSED, 900, 960, 5)}, {"kubelet": repeat(REFUSED, 55, 66, 1)}),
+    "a replica without a successor": (
+        {"kube-scheduler-cp-a": [*LEADER, (50, TERMINATES)], "kube-apiserver": [(35, SYNCED), (120, "Adding GroupVersion")]},
+        {"kube-scheduler-cp-b": [(45, ATTEMPTS), (53, ACQUIRES)]},
+    ),
+    "a server without etcd": ({"kube-apiserver": repeat(NO_STORE, 60, 120, 5)}, {"kube-scheduler": [(125, ACQUIRES)]}),
+    "errors that are not about the API": ({"kubelet": FAILING}, {"kubelet": repeat(PROBE, 60, 120, 5)}),
+}
+
+
+def list_unrelated(second):
+    """Yield logs that pass by themselves, and start at a time."""
+    for lease in "shop/operator", "kube-system/operator":
+        yield {"operator": [(second, f"successfully acquired lease {lease}"), (second + 900, "Reconciling")]}
+    yield {"other-etcd": [(second, "d became candidate at term 7"), (second + 1, "d became leader at term 7")]}
+
+
+def check(folder, logs):
+    folder.mkdir()
+    return saved(folder, three() | logs, klog)
+
+
+@pytest.mark.parametrize(("failure", "service"), CASES.values(), ids=CASES)
+def test_a_failure_lasts_until_something_shows_service(tmp_path, failure, service):
+    result = check(tmp_path / "failure", failure)
+    assert result.verdict is Verdict.UNKNOWN
+    assert diagnose(result).problems[0].ids == ("control_plane_recovers",)
+    assert check(tmp_path / "service", failure | service).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize("case", [case for case in CASES if "successor" not in case])  # Any later log may be the successor's.
+def test_unrelated_logs_end_no_failure(tmp_path, case):
+    failure, _ = CASES[case]
+    other_cluster = {"other-kube-scheduler": [(5000, ACQUIRES)], "other-kube-apiserver": [(5000, SERVES), (5001, SYNCED)]}
+    for number, logs in enumerate([*list_unrelated(121), *list_unrelated(5000), other_cluster]):
+        assert check(tmp_path / str(number), failure | logs).verdict is Verdict.UNKNOWN, logs
+
+
+def test_each_witness_is_counted_and_other_programs_are_named(tmp_path):
+    result = check(tmp_path / "logs", {"kube-scheduler-cp-a": LEADER, "kube-scheduler-cp-b": FAILING, "coredns": FAILING})
+    assert result.verdict is Verdict.HOLDS
+    assert result.details.subjects["process"].describe("process") == "4 of 5 processes checked, 1 excused"
+    assert any("coredns" in remark for remark in result.details.remarks)
+
+
+@pytest.mark.parametrize("level", ["fatal", "error"])
+def test_the_report_of_a_supervisor_has_the_last_error_of_its_process(tmp_path, level):
+    lines = [
+        f'k3s[812]: time="2026-03-12T09:10:11.8Z" level={level} msg="the token is too short"',
+        "systemd[1]: k3s.service: Main process exited, code=exited, status=1/FAILURE",
+    ]
+    (tmp_path / "journal.log").write_text("".join(f"Mar 12 09:10:11 cp-1 {line}\n" for line in lines))
+    [outage] = saved(tmp_path, {}, klog).details.incident.outages
+    assert (outage.name, outage.error) == ("cp-1/k3s", "the token is too short")
+
+
+@pytest.mark.parametrize(("failure", "service"), [CASES["a lost Lease"], CASES["a start after a shutdown"]])
+def test_named_logs_get_the_verdict_of_their_folder(tmp_path, failure, service):
+    for name, logs in ("failure", failure), ("service", failure | service):
+        together = check(tmp_path / name, logs)
+        assert kubeproof.check(*sorted((tmp_path / name).iterdir()), merge=False, jobs=1).verdict == together.verdict
+
+
+def test_an_accepted_outage_hides_no_other(tmp_path):
+    file = tmp_path / "accepted.toml"
+
+    def accept(name, logs, **options):
+        check(tmp_path / name, logs)
+        return kubeproof.check(tmp_path / name, accepted=file, jobs=1, **options).verdict
+
+    accept("first", {"kubelet": FAILING}, update_accepted=True)
+    assert accept("same", {"kubelet": FAILING}) == "holds"
+    assert accept("later", {"kubelet": [*FAILING, (125, REGISTERS), *repeat(REFUSED, 300, 360, 5)]}) == "unknown"
+    assert accept("another process", {"kubelet": FAILING, "kube-scheduler": FAILING}) == "unknown"
+    assert accept("another service", three(a=ALONE) | {"kubelet": FAILING}) == "unknown"
+    accept("other logs", {}, update_accepted=True)
+    assert [*tomllib.loads(file.read_text())] == ["control_plane_recovers: witness kubelet since 01-01 00:00:30"]
+
+
+def test_an_accepted_violation_hides_none_of_another_object(tmp_path):
+    def move_pods(*names, **options):
+        logs = Logs()
+        for name in names:
+            logs.write("admin", "pods", name, spec=pod_spec(nodeName="node-1"))
+            logs.write("admin", "pods", name, spec=pod_spec(nodeName="node-2"))
+        path = logs.save(tmp_path, ["audit.log"]) / "audit.log"
+        return kubeproof.check(path, accepted=tmp_path / "accepted.toml", jobs=1, **options).verdict
+
+    move_pods("shop/web-5d79d4fb88-nlwnh", update_accepted=True)
+    assert move_pods("shop/web-bd8bf5b95-t5jnd") == "holds"
+    assert move_pods("shop/web-bd8bf5b95-t5jnd", "shop/db-0") == "violated"
+
+
+@pytest.mark.parametrize(("package", "is_outage"), [("raft", False), ("etcdserver", True)])
+def test_only_a_package_of_etcd_makes_a_panic_an_outage(tmp_path, package, is_outage):
+    (tmp_path / "store.log").write_text(f"2026-03-02 08:15:10.100400 C | {package}: invalid index 44\n")
+    assert bool(saved(tmp_path, {}, klog).details.incident.outages) == is_outage
+
+
+def test_a_field_of_a_message_names_no_process(tmp_path):
+    message = 'storage.raft: failed to heartbeat to: peer=vault-2:8201 backoff time=10ms error="dial tcp: i/o timeout"'
+    (tmp_path / "vault-1.log").write_text(f"2026-03-02T08:15:10.100Z [ERROR] {message}\n")
+    assert [lane.name for lane in saved(tmp_path, {}, klog).details.incident.lanes] == ["vault-1"]
+
+
+def test_a_type_of_go_is_no_credential():
+    assert cut_at_value("failed to list *core.Secret: no key; token: abc") == "failed to list *core.Secret: no key; token: ..."
