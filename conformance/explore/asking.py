@@ -12,7 +12,6 @@ import gc
 import multiprocessing
 import sys
 import time
-import warnings
 from collections import deque
 from collections.abc import Callable, Hashable, Sequence
 from itertools import islice
@@ -21,7 +20,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
-from kubeproof.conformance.run.process.children import exit_with_parent
+from kubeproof.conformance.run.process.children import allow_fork, exit_with_parent
 from kubeproof.conformance.run.process.internal_errors import keep_traceback
 from kubeproof.conformance.run.results.machine import fit_workers
 
@@ -191,9 +190,7 @@ class StepPool:
         for _ in range(self._wanted):
             ours, theirs = fork.Pipe()
             child = fork.Process(target=self._serve, args=(Channel(theirs), [*self._children, Channel(ours)]), daemon=True)
-            with warnings.catch_warnings():
-                # The other threads of this process wait during the fork, and hold no lock that a child needs.
-                warnings.simplefilter("ignore", DeprecationWarning)
+            with allow_fork():
                 child.start()
             theirs.close()
             self._children.append(Channel(ours))

@@ -12,6 +12,7 @@ from multiprocessing.connection import Connection, Pipe
 from threading import Thread
 from typing import NoReturn
 
+from kubeproof.conformance.run.process.children import allow_fork
 from kubeproof.conformance.run.process.internal_errors import keep_traceback
 from kubeproof.conformance.workers.executor import WorkerLost, describe_exit
 
@@ -21,7 +22,8 @@ CHECK_EVERY_S = 0.5
 def call_in_fork[R](work: Callable[[], R], check: Callable[[], None]) -> R:
     """Return the result of `work`, or raise its exception. An exception from `check` ends it. Raises WorkerLost."""
     ours, theirs = Pipe()
-    pid = os.fork()
+    with allow_fork():
+        pid = os.fork()
     if not pid:
         ours.close()
         _serve(work, theirs)

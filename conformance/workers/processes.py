@@ -15,7 +15,7 @@ from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from kubeproof.conformance.run.process.children import exit_with_parent
+from kubeproof.conformance.run.process.children import allow_fork, exit_with_parent
 from kubeproof.conformance.run.process.internal_errors import keep_traceback
 from kubeproof.conformance.run.results.machine import fit_workers
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost, describe_exit
@@ -133,7 +133,8 @@ class Processes(Pool[Process]):
         ours, theirs = fork.Pipe()
         self._ends = [*(end for end in self._ends if not end.closed), ours]
         process = fork.Process(target=_serve, args=(work, theirs, self._ends), name=f"worker {number}", daemon=True)
-        process.start()
+        with allow_fork():
+            process.start()
         theirs.close()
         return Process(ours, process)
 
