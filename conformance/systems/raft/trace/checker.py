@@ -208,7 +208,7 @@ def _handle_ready(cluster: Cluster, node: Node, event: events.Ready) -> None:
 def _apply_conf_change(cluster: Cluster, node: Node, event: events.ApplyConfChange) -> None:
     membership.require_ids(event.args.voters)
     if node.starting:
-        membership.start_with(cluster, node, event)
+        membership.start_with(cluster, node, event.args)
         return
     if membership.is_bootstrapping(node, event):
         membership.start_bootstrap(cluster, node, event)
@@ -218,7 +218,7 @@ def _apply_conf_change(cluster: Cluster, node: Node, event: events.ApplyConfChan
     restores = node.offered is not None
     check(cluster, node, event)
     if restores and not node.voters:
-        membership.apply_snapshot(cluster, node, event)
+        membership.apply_snapshot(cluster, node, event.args)
     else:
         membership.apply_change(cluster, node, event)
 

@@ -268,7 +268,7 @@ def _convert_event(event: TracingEvent) -> events.Event:
 
 
 def _convert_message(message: Message) -> events.Message:
-    """Convert a message. For a snapshot, etcd puts its index into `entries`, and omits `index` and `log_term`."""
+    """Convert a message. For a snapshot, etcd puts its index into `entries`, but some instrumented copies into `index`."""
     is_snapshot = message.type == "MsgSnap"
     return events.Message(
         type=message.type,
@@ -279,7 +279,7 @@ def _convert_message(message: Message) -> events.Message:
         index=message.index,
         entry_count=0 if is_snapshot else message.entries,
         commit=message.commit,
-        snapshot=events.Snapshot(index=message.entries) if is_snapshot else None,
+        snapshot=events.Snapshot(index=message.entries or message.index) if is_snapshot else None,
         reject=message.reject,
         reject_hint=message.reject_hint,
     )

@@ -25,7 +25,7 @@ from kubeproof.conformance.systems.raft.trace.ledger import Membership
 from kubeproof.conformance.systems.raft.trace.log_trie import Change
 from kubeproof.conformance.systems.raft.trace.node import Node, Voters, format_voters
 from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, DURABLE_STATE, ONE_CHANGE_AT_A_TIME
-from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
+from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ApplyConfChangeArgs, ChangeConfArgs
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, WrongEvent
 
 # Each change whose effect no event has revealed multiplies the number of possible memberships.
@@ -62,16 +62,17 @@ def apply_change(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     if not fitting:
         raise _explain_unexpected_change(node, voters, next_changes)
     options = [(index, outgoing) for index, _ in fitting for outgoing in _list_possible_outgoing(node.voters, node.outgoing)]
-    _enter(cluster, node, event, options)
+    _enter(cluster, node, event.args, options)
 
 
-def _enter(cluster: Cluster, node: Node, event: ApplyConfChange, options: list[tuple[int, Voters]]) -> None:
-    """Switch the node to the event's configuration. `options` are the pairs of log position and outgoing half that fit."""
+def _enter(cluster: Cluster, node: Node, shown: ApplyConfChangeArgs, options: list[tuple[int, Voters]]) -> None:
+    """Switch the node to a configuration. `options` are the pairs of log position and outgoing half that fit."""
     node.applied_changes = tuple(dict.fromkeys(position for position, _ in options))
     node.outgoing_options = tuple(options)
-    node.voters = event.args.voters
-    if event.args.voters_outgoing is not None:
-        settle_outgoing(cluster, node, event.args.voters_outgoing)
+    node.awaits_membership = False
+    node.voters = shown.voters
+    if shown.voters_outgoing is not None:
+        settle_outgoing(cluster, node, shown.voters_outgoing)
 
 
 def _find_next_changes(node: Node) -> Iterator[tuple[int, Change]]:
@@ -196,13 +197,14 @@ def restore(node: Node) -> None:
     node.applied_changes = (node.log.find_last_change(),)
     node.unapplied.clear()
     node.voters = node.outgoing = ()
+    node.awaits_membership = True
 
 
-def apply_snapshot(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
+def apply_snapshot(cluster: Cluster, node: Node, shown: ApplyConfChangeArgs) -> None:
     """Check and set the membership of the snapshot that was just restored."""
     base = node.log.find_last_certain_change()
     positions = [base, *(index for index, _ in node.log.list_changes_after(base))]
-    _enter(cluster, node, event, _match_stored_membership(cluster, node, event.args.voters, positions))
+    _enter(cluster, node, shown, _match_stored_membership(cluster, node, shown.voters, positions))
 
 
 def is_bootstrapping(node: Node, event: ApplyConfChange) -> bool:
@@ -255,18 +257,18 @@ def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     node.peers_to_add -= 1
 
 
-def start_with(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
+def start_with(cluster: Cluster, node: Node, shown: ApplyConfChangeArgs) -> None:
     """Check a starting node's membership: that of its snapshot, or of a later entry that the application has applied."""
-    voters = event.args.voters
+    voters = shown.voters
     if not voters and node.commit == 0:
         return
     base = node.log.take_prefix(node.commit).find_last_certain_change()
     if not base and cluster.empty not in cluster.memberships:
         # the first node that starts from a snapshot shows what the others must have, too
         cluster.assumptions += 1
-        cluster.memberships[cluster.empty] = _build_membership(voters, event.args.voters_outgoing or ())
+        cluster.memberships[cluster.empty] = _build_membership(voters, shown.voters_outgoing or ())
     positions = [base, *(index for index, _ in node.log.list_changes_after(base))]
-    _enter(cluster, node, event, _match_stored_membership(cluster, node, voters, positions))
+    _enter(cluster, node, shown, _match_stored_membership(cluster, node, voters, positions))
 
 
 def _match_stored_membership(cluster: Cluster, node: Node, voters: Voters, positions: list[int]) -> list[tuple[int, Voters]]:

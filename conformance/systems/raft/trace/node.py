@@ -94,6 +94,7 @@ class Node(Replica):
 
     __slots__ = (
         "applied_changes",
+        "awaits_membership",
         "handling",
         "handling_line",
         "offered",
@@ -117,6 +118,8 @@ class Node(Replica):
         """Reset the volatile state. The node has yet to load what it has stored."""
         super().begin(log, commit)
         self.starting = True
+        # Whether no event has yet shown the membership that it has started with, or that a restored snapshot has given it.
+        self.awaits_membership = True
         # After a change was applied: the possible pairs of its log position and the outgoing half. The next event decides.
         self.outgoing_options: tuple[tuple[int, Voters], ...] = ()
         # The request being handled, to check its response. It is also `pending` if the node must first become follower.

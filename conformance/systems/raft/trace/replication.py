@@ -258,10 +258,11 @@ def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
         return
     index = offered.last
     commit_fits = state is None or state.commit is None or state.commit == index
+    shows_restored = state is not None and state.commit == state.last_index == index
     if node.log.has_prefix(offered):
         if commit_fits:
             node.commit = index
-    elif commit_fits and isinstance(event, ApplyConfChange):
+    elif commit_fits and (isinstance(event, ApplyConfChange) or shows_restored):
         node.log = offered
         node.commit = index
         node.snapshot_index = index

@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.raft.trace.properties import (
     ONE_VOTE_PER_TERM,
     Property,
 )
-from kubeproof.conformance.systems.raft.trace.raft_events import Event, Send, State
+from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChangeArgs, Event, Send, State
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, WrongEvent
 
 
@@ -128,6 +128,9 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     """Compare the reported voters with the predicted ones. After a change, this also settles the outgoing half."""
     if state is None:
         return
+    if node.awaits_membership and not node.starting and state.voters:  # No change has reported that of its snapshot.
+        membership.require_ids(state.voters)
+        membership.apply_snapshot(cluster, node, ApplyConfChangeArgs(voters=state.voters, voters_outgoing=state.voters_outgoing))
     reason = "its configuration is not what the changes that it applied give"
     if state.voters is not None and state.voters != node.voters:
         if not membership.are_same_voters(state.voters, node.voters):

@@ -5,11 +5,12 @@ vote and commit index. Together they must match a state that a crash can have le
 logs fit, the checker continues with one copy of the node for each, until later events rule the others out.
 """
 
+from kubeproof.conformance.systems.raft.trace import membership
 from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 from kubeproof.conformance.systems.raft.trace.guards import RESTARTS_BEHIND_SNAPSHOT, RESTARTS_WITHIN_LOG
 from kubeproof.conformance.systems.raft.trace.node import Node
 from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
-from kubeproof.conformance.systems.raft.trace.raft_events import Start, State
+from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChangeArgs, Start, State
 from kubeproof.conformance.systems.raft.trace.shown_state import compare, get_required_field
 from kubeproof.conformance.systems.raft.trace.stable_storage import StableStorage, Survivor
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Deed, Evidence, WrongEvent
@@ -80,6 +81,11 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
         raise WrongEvent(DURABLE_STATE, node.id, reason, "state.commit", expected, f"commit index {commit}", guard=guard)
     if vote is None:
         vote = possible[0][1].written.vote
+    # The library reports the stored membership as a change before this event. Some instrumented copies show it only here.
+    if node.awaits_membership and state is not None and state.voters:
+        membership.require_ids(state.voters)
+        membership.start_with(cluster, node, ApplyConfChangeArgs(voters=state.voters, voters_outgoing=state.voters_outgoing))
+    node.awaits_membership = False
     _fork_alternatives(cluster, node, possible, term, vote, commit)
     for alternative in (cluster.nodes[node.id], *cluster.alternatives.get(node.id, ())):
         compare(cluster, alternative, state)

@@ -79,6 +79,37 @@ def test_another_order_of_independent_lines_holds(batch: int, tmp_path: Path) ->
         assert result.verdict is Verdict.HOLDS, explanation(seed, result)
 
 
+def omit_stored_memberships(lines: list[Record]) -> list[Record]:
+    """Return the trace of a copy of the library that reports no change at a start, or when it restores a snapshot."""
+    kept = []
+    previous: dict[str, Record] = {}
+    for line in lines:
+        event = line["event"]
+        before = previous.get(event["nid"], {})
+        is_stored = before.get("name") == "InitState" or before.get("msg", {}).get("type") == "MsgSnap"
+        if not (event["name"] == "ApplyConfChange" and is_stored and not event["conf"][0]):
+            kept.append(line)
+        previous[event["nid"]] = event
+    return kept
+
+
+def test_a_stored_membership_needs_no_event_of_its_own(tmp_path: Path) -> None:
+    lines = with_tla(planned_run(draw_plan(14, EVENTS)))
+    shortened = omit_stored_memberships(lines)
+    assert len(lines) - len(shortened) > sum(line["event"]["name"] == "InitState" for line in lines)  # It restores a snapshot.
+    assert judge(tmp_path / "trace.ndjson", shortened).verdict is Verdict.HOLDS
+
+
+def test_nodes_that_start_from_one_snapshot_must_have_the_same_voters(tmp_path: Path) -> None:
+    def start(node: str, voters: str) -> list[Record]:
+        event = {"nid": node, "state": {"term": 0, "vote": "0", "commit": 2}, "role": "StateFollower", "log": 2}
+        shown = {"InitState": [], "BecomeFollower": [*voters]}
+        return [{"tag": "trace", "event": {"name": name, **event, "conf": [ids, []]}} for name, ids in shown.items()]
+
+    assert judge(tmp_path / "same.ndjson", [*start("1", "123"), *start("2", "123")]).verdict is Verdict.UNKNOWN
+    assert judge(tmp_path / "other.ndjson", [*start("1", "123"), *start("2", "12")]).property == "config_change"
+
+
 def reordered(lines: list[Record], random: Random) -> list[Record]:
     """The lines in another order that nodes cannot tell from the first: each node's own order, and sending before receiving."""
     queues: dict[str, deque[tuple[Record, int]]] = defaultdict(deque)
