@@ -38,6 +38,16 @@ def reject_option(flag: str, problem: str) -> InvalidOptions:
     return InvalidOptions(flag, None, problem)
 
 
+def require_clear_node(node: str | None) -> None:
+    """Raise InvalidInput if the value of `--node` has two meanings."""
+    if not node:
+        return
+    from kubeproof.conformance.nodes.catalogue import explain_ambiguity  # It loads all of Raft.
+
+    if problem := explain_ambiguity(node):
+        raise reject_option("--node", problem)
+
+
 def list_assignments(given: Mapping[str, object] | list[str]) -> list[str]:
     """Return settings or invariants as they are written on the command line."""
     if isinstance(given, list):

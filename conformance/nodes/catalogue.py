@@ -103,8 +103,17 @@ def is_program(name: str) -> bool:
 
 
 def is_checkout(name: str) -> bool:
-    """Return whether the name is a folder. One that is called like a shipped implementation needs `./` before it."""
+    """Return whether the name is a folder."""
     return is_program(name) and os.path.isdir(name)
+
+
+def explain_ambiguity(name: str) -> str | None:
+    """Explain that `--node` names both a shipped adapter and the user's own code, in whose place that would be checked."""
+    if name not in NAMES or not (os.path.isdir(name) or os.access(name, os.X_OK)):
+        return None
+    own = "folder" if os.path.isdir(name) else "program"
+    advice = f"write ./{name} for the {own}, or run the command in another folder for the adapter"
+    return f"--node {name} names both a shipped adapter and a {own} here: {advice}"
 
 
 def digest_program(name: str) -> tuple[str, ...]:

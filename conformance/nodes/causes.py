@@ -9,6 +9,8 @@ import re
 from kubeproof.conformance.run.text.english import shortened
 
 CAUSE_LENGTH_MAX = 80
+AND_LATER = ", and all that follows"
+"""Ends a key in `leaves_out` whose steps a search does not take."""
 
 
 def name_panic(text: str) -> str:

@@ -142,8 +142,10 @@ class Cluster:
         event = RECEIVE if isinstance(cause, Message) else cause.name
         state = advance_member(member, self.observe(member), reached, result, event)
         if state.broken and self.known:
-            new = [name for name in state.broken if causes.make_key(name, _name_cause(cause)) not in self.known]
-            state = state._replace(broken=tuple(new))
+            keys = {name: causes.make_key(name, _name_cause(cause)) for name in state.broken}
+            if any(key + causes.AND_LATER in self.known for key in keys.values()):
+                return None
+            state = state._replace(broken=tuple([name for name, key in keys.items() if key not in self.known]))
         return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in result.sends]))
 
 

@@ -8,6 +8,7 @@ from kubeproof.conformance.commands.options import (
     Options,
     Positive,
     list_assignments,
+    require_clear_node,
     require_distinct_settings,
 )
 from kubeproof.conformance.run.results.result import InvalidInput
@@ -28,6 +29,7 @@ class CompareOptions(Options):
 
     def require_valid(self) -> None:
         """Raise InvalidInput for options that exclude each other."""
+        require_clear_node(self.node)
         require_distinct_settings(list_assignments(self.settings))
         if self.observable and self.steps:
             raise InvalidInput("--steps", None, "cannot be combined with --observable, as random walks compare the whole state")

@@ -14,6 +14,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.text.english import format_count
 
 FIX = "find the step in which a member reacts wrongly; if the problem is known, list it in the file of --accepted"
+FIX_WITHOUT_CAUSE = "find the step in which a member reacts wrongly; --accepted cannot list this problem, as its cause is unknown"
 
 
 class NodePresenter(Presenter[NodeDetails]):
@@ -47,7 +48,7 @@ class NodePresenter(Presenter[NodeDetails]):
             told.add(id_)
 
     def advise_on_gaps(self) -> str:
-        if self.given_limits:
+        if self.given_limits or any(gap.doubts for gap in self.result.gaps):  # An unchecked phase has its own advice.
             return ""
         if self.details.omitted:
             return "name a scenario to search it alone, with bounds that suit the node (--set)"
@@ -57,11 +58,16 @@ class NodePresenter(Presenter[NodeDetails]):
         details = self.details
         if self.result.verdict is not Verdict.HOLDS:
             return
+        has_accepted = bool(details.accepted_differences and details.accepted_differences.accepted)
         if details.searched:
-            yield f"{details.library} is safe in every state of {format_count(len(details.searched), 'small scenario')}"
+            exception = ", except for accepted problems" if has_accepted else ""
+            scenarios = format_count(len(details.searched), "small scenario")
+            yield f"{details.library} is safe in every state of {scenarios}{exception}"
         if details.long_runs:
-            exception = ", except for known problems" if details.causes or details.accepted_differences else ""
-            yield f"{details.library} is safe and recovers in {format_count(details.long_runs, 'long run')}{exception}"
+            exception = ", except for known problems" if details.causes or has_accepted else ""
+            if ended := details.long_runs - details.whole_runs:
+                exception += f", which have ended {ended:,} more"
+            yield f"{details.library} is safe and recovers in {format_count(details.whole_runs, 'long run')}{exception}"
 
     def list_scope(self) -> Iterator[str]:
         yield from super().list_scope()
@@ -108,6 +114,6 @@ def _describe(problem: NodeProblem) -> Problem:
         ids=(problem.property,),
         why=(problem.message, *problem.why, f"it occurs in {problem.where}"),
         steps=steps,
-        fixes=make_fixes(FIX),
+        fixes=make_fixes(FIX if cause else FIX_WITHOUT_CAUSE),
         replay=problem.replay,
     )

@@ -4,7 +4,15 @@ from typing import Literal
 
 import msgspec
 
-from kubeproof.conformance.commands.options import Assignments, Count, Invariants, Options, Positive, reject_option
+from kubeproof.conformance.commands.options import (
+    Assignments,
+    Count,
+    Invariants,
+    Options,
+    Positive,
+    reject_option,
+    require_clear_node,
+)
 from kubeproof.conformance.run.settings.releases import GivenRelease
 
 
@@ -43,6 +51,7 @@ class ExploreOptions(Options):
 
     def require_valid(self, *, has_cluster: bool) -> None:
         """Raise InvalidInput for options that exclude each other. The scenarios must include those of the group."""
+        require_clear_node(self.node)
         count = len(self.scenarios) + len(self.models)
         has_inputs = self.files or self.always or self.eventually
         if self.has_only_node():

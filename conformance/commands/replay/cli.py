@@ -44,5 +44,6 @@ def replay(interactive: bool, report: Report, **values: Any) -> int:
     options = fill_options(ReplayOptions, values)
     if interactive:
         reject_other_options("--node", "--model")
+        options.require_valid()
         return serve_run(options.files, options.node, options.model)
     return report.run_all(*make_jobs(options, report.make_execution()))

@@ -1,6 +1,6 @@
 """The options of `kubeproof replay`."""
 
-from kubeproof.conformance.commands.options import Options, reject_option
+from kubeproof.conformance.commands.options import Options, reject_option, require_clear_node
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.durations import parse_duration
 
@@ -22,6 +22,7 @@ class ReplayOptions(Options):
         for flag, value in (("--node", self.node), ("--model", self.model)):
             if value is not None and not value.strip():
                 raise reject_option(flag, f"{flag} is empty: give it a value, or omit it")
+        require_clear_node(self.node)
         if self.real and (self.node or self.model):
             raise reject_option("--real", "--real replays Runs of `failover --search`, which have no --node or --model")
         if self.read_lasting() is not None and not self.real:

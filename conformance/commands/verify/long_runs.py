@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from kubeproof.conformance.commands.verify.claims import RAFT_SEEDS
 from kubeproof.conformance.nodes.long_runs.features import draw_features
-from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
+from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, find_hazard
 from kubeproof.conformance.nodes.long_runs.properties import Failure
 from kubeproof.conformance.nodes.long_runs.reference import create_reference
 from kubeproof.conformance.nodes.long_runs.run import draw_run
@@ -67,7 +67,7 @@ def _find_failure(
         limits.check()
         run = draw_run(library, draw_features(seed, library.options, bugs))
         details.events = (details.events or 0) + len(run.cluster.history)
-        for failure, _ in run.failures.values():
-            if expected in (None, failure.property) and not find_hazard(library.family, failure):
+        for key, (failure, _) in run.failures.items():
+            if expected in (None, failure.property) and not find_hazard(HAZARDS[library.family], failure, run.list_steps(key)):
                 return seed, failure
     return None

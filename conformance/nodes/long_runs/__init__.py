@@ -8,5 +8,6 @@ a *storm* of faults, and then a *calm* in which the cluster must work again, lik
 - `features` draws a run. `cluster` takes its steps, which `storm` chooses with its `network`, and `calm` with its `trials`.
 - `properties` lists what is checked. `safety`, `authority` and `reads` check each step, and `stalls` explains a lack of progress.
 - `run` puts these together, `shrinking` reduces a failure, and `story` words it, and `saving` writes it.
-- `campaign` takes many runs, and groups their failures by cause. `hazards` has the known bugs of the shipped releases.
+- `campaign` takes many runs, and groups their failures by cause. `phases` accounts for what they have checked.
+- `hazards` has the known bugs of the shipped releases, and `flaws` the code by which a checkout is told to have them.
 """

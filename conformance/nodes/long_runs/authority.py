@@ -22,7 +22,7 @@ from kubeproof.conformance.nodes.long_runs.members import (
 from kubeproof.conformance.nodes.long_runs.properties import Failure, Record
 from kubeproof.conformance.nodes.long_runs.steps import Packet, Step, name_members
 from kubeproof.conformance.nodes.node import RESTART, Role
-from kubeproof.conformance.systems.raft.model.member import ANSWER, TRANSFER, WRITE, WRITTEN
+from kubeproof.conformance.systems.raft.model.member import ANSWER, CHANGE, TRANSFER, WRITE, WRITTEN
 
 NAMED_TARGET = "the application has named a non-voter as the target"
 HANDED_OVER = "a non-voter campaigns when it is told to take over"
@@ -59,11 +59,17 @@ def explain_refusal(voter: View, request: Packet) -> Refusal:
     return Refusal.NONE
 
 
+def _name_occasion(campaign: Step) -> str:
+    return "at a transfer" if campaign.name == TIMEOUT_NOW else "at a timeout"
+
+
 class Authority:
     """The votes and acknowledgements of one run."""
 
-    def __init__(self, record: Record) -> None:
+    def __init__(self, record: Record, *, as_v2: bool) -> None:
         self._record = record
+        self._has_v2 = as_v2
+        """Whether a change may have the newer form ConfChangeV2, as each joint one has."""
         self._checked = record.checked
         self._votes: defaultdict[tuple[int, int], set[int]] = defaultdict(set)
         """The members that have voted for a candidate in a term."""
@@ -81,8 +87,8 @@ class Authority:
         """The index at which a member's log ended before a snapshot replaced it, if that is at least the snapshot's index."""
         self._sent_shortened: set[int] = set()
         """The steps in which such a member has sent requests."""
-        self._known: dict[int, int] = {}
-        """The commit index with which each member has last started a campaign, unless it has restarted since."""
+        self._campaigns: dict[int, Step] = {}
+        """The step in which each member has last started a campaign, unless it has restarted since."""
 
     def check(self, step: Step) -> None:
         """Note what a step violates."""
@@ -94,6 +100,8 @@ class Authority:
             self._was_voter[step.member, target] = target in step.before.membership.electorate
         elif step.name in (WRITE, WRITTEN):
             self._late.add(step.label)
+        elif step.event and step.event.name == CHANGE and " " in str(step.event.argument):
+            self._has_v2 = True
         if step.after is not step.before:
             self._check_change(step)
         if step.member in self._shortened and step.has_sent(*REQUESTS):
@@ -127,9 +135,14 @@ class Authority:
         is_repeated = (step.before.state.voted_for, step.before.state.term) == (request.sender, request.message.term)
         if step.before.last <= request.view.last or is_repeated:
             return
-        cause = "a pre-vote" if step.name == PRE_VOTE_REQUEST else ""
         if step.member in self._shortened or request.origin in self._sent_shortened:
             cause = LOG_SHORTENED
+        elif step.name == PRE_VOTE_REQUEST:
+            cause = "a pre-vote"
+        elif step.before.last[0] == request.view.last[0]:
+            cause = "a vote for a shorter log"
+        else:
+            cause = "a vote for a log that ends in an earlier term"
         logs = f"its log ends at {step.before.name_last_entry()}, and the candidate's at {request.view.name_last_entry()}"
         self._report(step, "vote_needs_current_log", cause, f"member {step.member} votes for member {request.sender}, but {logs}")
 
@@ -156,7 +169,7 @@ class Authority:
         if step.name == RESTART or step.after.last != step.before.last:
             self._note_last_entry(step)
         if step.name == RESTART:
-            self._known.pop(number, None)
+            self._campaigns.pop(number, None)
         elif step.after.applied > step.before.applied and step.after.membership != step.before.membership:
             self._check_applied_change(step)
         if before.role is Role.FOLLOWER and after.role is not Role.FOLLOWER:
@@ -185,26 +198,29 @@ class Authority:
     def _check_campaign(self, step: Step) -> None:
         number = step.member
         self._checked.update(("only_voters_campaign", "candidate_has_no_leader"))
-        self._known[number] = step.before.state.commit_index
+        self._campaigns[number] = step
         if not (step.before.membership.has_vote(number) or step.after.membership.has_vote(number)):
             cause = HANDED_OVER if step.name == TIMEOUT_NOW else "a non-voter campaigns at its timeout"
             self._report(step, "only_voters_campaign", cause, f"member {number} campaigns with {step.before.membership}")
         if (leader := step.after.state.leader) not in (0, number):
-            self._report(step, "candidate_has_no_leader", "", f"member {number} campaigns, and still follows member {leader}")
+            cause = f"a {step.after.state.role.value.replace('_', '-')} {_name_occasion(step)}"
+            self._report(step, "candidate_has_no_leader", cause, f"member {number} campaigns, and still follows member {leader}")
 
     def _check_applied_change(self, step: Step) -> None:
         """Check a campaign in retrospect, since only now does it show that the library acts on a change when it applies it."""
         before = step.before.state
         after = step.after.state
-        if step.member not in self._known or (before.log, before.commit_index) != (after.log, after.commit_index):
+        campaign = self._campaigns.get(step.member)
+        if campaign is None or (before.log, before.commit_index) != (after.log, after.commit_index):
             return
         self._checked["campaign_awaits_changes"] += 1
-        last = min(step.after.applied, self._known[step.member])
+        last = min(step.after.applied, campaign.before.state.commit_index)
         if changes := [
             entry.index for entry in before.log if step.before.applied < entry.index <= last and is_change(entry.data)
         ]:
             message = f"member {step.member} has campaigned before it applied the committed change in entry {changes[0]}"
-            self._report(step, "campaign_awaits_changes", "", message)
+            form = "with changes in the form ConfChangeV2" if self._has_v2 else "with single changes"
+            self._report(step, "campaign_awaits_changes", f"{_name_occasion(campaign)}, {form}", message)
 
     def _check_quorum(self, step: Step, property_: str, supporters: Collection[int], deed: str) -> None:
         self._checked[property_] += 1

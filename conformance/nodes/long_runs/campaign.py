@@ -4,7 +4,7 @@ Runs are counted in the order of their seeds, and the budget is one of steps. So
 """
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 from functools import partial
@@ -12,9 +12,10 @@ from itertools import count
 from typing import NamedTuple
 
 from kubeproof.conformance.nodes.long_runs.features import draw_features
+from kubeproof.conformance.nodes.long_runs.hazards import Hazard, find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.properties import Failure
-from kubeproof.conformance.nodes.long_runs.run import Case, draw_run
+from kubeproof.conformance.nodes.long_runs.run import Case, Run, draw_run
 from kubeproof.conformance.nodes.long_runs.shrinking import cut_case
 from kubeproof.conformance.nodes.protocol import Option
 from kubeproof.conformance.run.limits import LimitReached, Limits
@@ -24,7 +25,10 @@ from kubeproof.conformance.workers.processes import map_in_order
 
 RUNS_PER_TASK = 50
 STEPS_MAX = 1_600_000
-"""The budget if the user names no number of runs."""
+"""The budget if the user names no number of runs. At least half of it must go into whole runs."""
+RUNS_FACTOR_MAX = 5
+STEPS_FACTOR_MAX = 2
+"""How far a budget is exceeded to replace the runs that excused failures have ended."""
 
 
 class Plan(NamedTuple):
@@ -35,22 +39,35 @@ class Plan(NamedTuple):
     seed: int
     runs: int | None = None
     members: int | None = None
+    hazards: Sequence[Hazard] = ()
+    """The known bugs that this version of the library has."""
 
 
 class Example(NamedTuple):
-    """A failure, and the run that has it."""
+    """A failure, the run that has it, and the known bug that explains it there."""
 
     failure: Failure
     case: Case
+    hazard: Hazard | None
+
+    def rank(self) -> tuple[bool, int]:
+        """Return what is lowest for the best example. A run that a hazard explains must not stand for one that it does not."""
+        return self.hazard is not None, len(self.case.script)
 
 
 @dataclass(slots=True)
 class Tally:
-    """The outcome of some runs. `failed` counts the runs with each key, and `examples` has the one with the shortest storm."""
+    """The outcome of some runs. `failed` counts the runs with each key, and `examples` has the best one."""
 
     runs: int = 0
     steps: int = 0
-    checked: Counter[str] = field(default_factory=Counter)
+    whole_runs: int = 0
+    whole_steps: int = 0
+    checked: set[str] = field(default_factory=set)
+    """The properties that could have failed in a whole run."""
+    judged: set[str] = field(default_factory=set)
+    interrupted: set[str] = field(default_factory=set)
+    """Trials, as in a Record."""
     failed: Counter[str] = field(default_factory=Counter)
     examples: dict[str, Example] = field(default_factory=dict)
     stop: LimitReached | None = None
@@ -60,34 +77,66 @@ class Tally:
         """Add the outcome of later runs."""
         self.runs += other.runs
         self.steps += other.steps
-        self.checked += other.checked
+        self.whole_runs += other.whole_runs
+        self.whole_steps += other.whole_steps
+        self.checked |= other.checked
+        self.judged |= other.judged
+        self.interrupted |= other.interrupted
         self.failed += other.failed
         for key, example in other.examples.items():
-            if key not in self.examples or len(example.case.script) < len(self.examples[key].case.script):
+            if key not in self.examples or example.rank() < self.examples[key].rank():
                 self.examples[key] = example
+
+    def measure_share(self, plan: Plan) -> float:
+        """Return how much of the budget is used."""
+        return self.runs / plan.runs if plan.runs else self.steps / STEPS_MAX
+
+    def has_enough_whole_runs(self, plan: Plan) -> bool:
+        return self.whole_runs >= plan.runs if plan.runs else 2 * self.whole_steps >= STEPS_MAX
 
 
 def take_runs(plan: Plan, tally: Tally, processors: int, limits: Limits) -> None:
     """Add the runs of a plan to a tally. Raises InvalidInput, LimitReached and WorkerLost."""
-    work = partial(_take_some, plan, limits)
-    with closing(map_in_order(work, _split_seeds(plan), processors, limits.check)) as results:
+    seeds = _split_seeds(plan.seed, RUNS_PER_TASK, plan.runs)
+    _take_until(lambda: tally.measure_share(plan) >= 1, seeds, plan, tally, processors, limits)
+
+
+def replace_ended_runs(plan: Plan, tally: Tally, processors: int, limits: Limits) -> None:
+    """Take further runs in place of those that failures have ended, since some may avoid the cause. Raises as `take_runs`."""
+    share_max = RUNS_FACTOR_MAX if plan.runs else STEPS_FACTOR_MAX
+
+    def is_done() -> bool:
+        is_covered = tally.has_enough_whole_runs(plan) and tally.interrupted <= tally.judged
+        return is_covered or tally.measure_share(plan) >= share_max
+
+    if is_done():
+        return
+    size = RUNS_PER_TASK
+    if plan.runs:  # The last task should take few runs more than are lacking.
+        size = min(size, 1 + max(0, plan.runs - tally.whole_runs) // 4)
+    _take_until(is_done, _split_seeds(plan.seed + tally.runs, size), plan, tally, processors, limits)
+
+
+def _take_until(
+    is_done: Callable[[], bool], seeds: Iterator[range], plan: Plan, tally: Tally, processors: int, limits: Limits
+) -> None:
+    with closing(map_in_order(partial(_take_some, plan, limits), seeds, processors, limits.check)) as results:
         for _, part in results:
             tally.add(part)
             if part.stop:
                 raise part.stop
-            share = tally.runs / plan.runs if plan.runs else tally.steps / STEPS_MAX
-            show_progress(f"{tally.runs:,} long runs, {min(share, 1):.0%} done, {len(tally.failed)} causes of failure")
-            if share >= 1:
+            share = min(tally.measure_share(plan), 1)
+            show_progress(f"{tally.runs:,} long runs, {share:.0%} done, {len(tally.failed)} causes of failure")
+            if is_done():
                 return
 
 
-def _split_seeds(plan: Plan) -> Iterator[range]:
-    for first in count(plan.seed, RUNS_PER_TASK):
-        end = first + RUNS_PER_TASK
-        if plan.runs is not None and end >= plan.seed + plan.runs:
-            yield range(first, plan.seed + plan.runs)
+def _split_seeds(start: int, size: int, total: int | None = None) -> Iterator[range]:
+    for first in count(start, size):
+        if total is not None and first + size >= start + total:
+            yield range(first, start + total)
             return
-        yield range(first, end)
+        yield range(first, first + size)
 
 
 def _take_some(plan: Plan, limits: Limits, seeds: range) -> Tally:
@@ -100,6 +149,18 @@ def _take_some(plan: Plan, limits: Limits, seeds: range) -> Tally:
                 tally.stop = stop
                 break
             run = draw_run(library, draw_features(seed, library.options, plan.given, plan.members))
-            examples = {key: Example(failure, cut_case(run, key)) for key, (failure, _) in run.failures.items()}
-            tally.add(Tally(1, len(run.cluster.history), run.cluster.checked, Counter(examples.keys()), examples))
+            tally.add(_count_run(run, plan.hazards))
+    return tally
+
+
+def _count_run(run: Run, hazards: Sequence[Hazard]) -> Tally:
+    record = run.cluster.record
+    tally = Tally(1, len(run.cluster.history), judged=record.judged, interrupted=record.interrupted)
+    if run.is_whole:
+        tally.whole_runs = 1
+        tally.whole_steps = tally.steps
+        tally.checked = {*record.checked}
+    for key, (failure, _) in run.failures.items():
+        tally.failed[key] = 1
+        tally.examples[key] = Example(failure, cut_case(run, key), find_hazard(hazards, failure, run.list_steps(key)))
     return tally

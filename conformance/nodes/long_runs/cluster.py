@@ -35,7 +35,7 @@ class Cluster:
         self.record = Record()
         self.checked = self.record.checked
         self.safety = Safety(self.record)
-        self.authority = Authority(self.record)
+        self.authority = Authority(self.record, as_v2=bool(features.options.get("as_v2")))
         self.reads = Reads(self.record, by_lease=bool(features.options.get("lease_based_reads")))
         self.dismissed: set[int] = set()
         """The members whose removal or demotion was requested."""

@@ -39,15 +39,29 @@ SENTENCES = {
 }
 STALLS = ("leader_is_elected", "commands_are_committed", "members_catch_up")
 """The properties that a cluster violates if it does not converge."""
+OF_TRIALS = (
+    "reads_are_served",
+    "changes_are_applied",
+    "transfers_succeed",
+    "requests_are_answered",
+    "leader_stays",
+    "lease_quorum",
+)
+"""The properties that the trials of a converged cluster are there to check."""
 
 
 class Failure(NamedTuple):
-    """A violation. Its `cause` is a few words without numbers, so that it is the same in each run that has it."""
+    """A violation. Its `cause` is a few words without numbers, so that it is the same in each run that has it.
+
+    Without a cause it cannot be accepted, since its key would also be that of every other bug with this effect.
+    """
 
     property: str
     cause: str
     message: str
     why: tuple[str, ...] = ()
+    symptom: str = ""
+    """What stored keys and Runs have in place of the cause."""
 
     def describe(self) -> str:
         """Return the message with the cause. That of a panic is its text, which the message already has."""
@@ -56,6 +70,10 @@ class Failure(NamedTuple):
     def make_key(self) -> str:
         """Return what tells this problem from others, also in the file of `--accepted`."""
         return make_key(self.property, self.cause)
+
+    def make_wide_key(self) -> str:
+        """Return the key without a cause that a stored file may have for this problem."""
+        return make_key(self.property, self.symptom)
 
 
 class Origin(NamedTuple):
@@ -72,6 +90,10 @@ class Record:
         self.failures: dict[str, tuple[Failure, int]] = {}
         self.checked: Counter[str] = Counter()
         """The properties that could have failed."""
+        self.judged: set[str] = set()
+        """The trials that the cluster has passed, or that have found what they look for."""
+        self.interrupted: set[str] = set()
+        """The trial that any other failure has ended."""
         self.origin: Origin | None = None
 
     def note(self, failure: Failure, label: int) -> None:
@@ -84,6 +106,6 @@ class Record:
 class Failed(Exception):
     """Ends a run at a failure, after which anything might go wrong."""
 
-    def __init__(self, property_: str, cause: str, message: str, *why: str) -> None:
+    def __init__(self, property_: str, cause: str, message: str, *why: str, symptom: str = "") -> None:
         super().__init__(message)
-        self.failure = Failure(property_, cause, message, why)
+        self.failure = Failure(property_, cause, message, why, symptom)

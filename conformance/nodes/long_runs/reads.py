@@ -82,7 +82,7 @@ class Reads:
             raise InvalidInput("node", None, f"expected `read` and `index` in the body of `{response.type}`, got {told}")
         self._record.checked["read_served_where_asked"] += 1
         if number != read.member:
-            raise Failed("read_served_where_asked", "", f"member {number} serves a read of member {read.member}")
+            raise Failed("read_served_where_asked", step.name_cause(), f"member {number} serves a read of member {read.member}")
         self.served.add(read.label)
         if not self._by_lease:
             self._check_quorum(step, read)

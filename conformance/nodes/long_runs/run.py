@@ -8,6 +8,7 @@ from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.features import Features
 from kubeproof.conformance.nodes.long_runs.members import Library
 from kubeproof.conformance.nodes.long_runs.properties import Failed, Failure
+from kubeproof.conformance.nodes.long_runs.steps import Step
 from kubeproof.conformance.nodes.long_runs.storm import Move, Storm, play
 from kubeproof.conformance.nodes.long_runs.trials import run_trials
 
@@ -30,6 +31,13 @@ class Run(NamedTuple):
     script: Sequence[Move]
     cluster: Cluster
     failures: dict[str, tuple[Failure, int]]
+    is_whole: bool
+    """Whether no failure has ended it early, or may have hidden a later one."""
+
+    def list_steps(self, key: str) -> list[Step]:
+        """Return the steps up to a failure."""
+        _, label = self.failures[key]
+        return [step for step in self.cluster.history if step.label <= label]
 
 
 def draw_run(library: Library, features: Features) -> Run:
@@ -63,7 +71,10 @@ def _conclude(script: Sequence[Move], cluster: Cluster, last: Failure | None) ->
         if last.property in _CONSEQUENCES:
             last = _blame_earlier(last, cluster)
         cluster.record.note(last, cluster.history[-1].label)
-    return Run(script, cluster, cluster.record.failures)
+    failures = cluster.record.failures
+    has_ended_early = last is not None and last.property != "requests_are_answered"  # That is the last check of a run.
+    may_hide = cluster.record.origin is not None and bool(failures)  # Every later failure is put down to an origin.
+    return Run(script, cluster, failures, is_whole=not (has_ended_early or may_hide))
 
 
 def _blame_earlier(last: Failure, cluster: Cluster) -> Failure:

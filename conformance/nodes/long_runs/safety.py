@@ -162,10 +162,11 @@ class Safety:
             if self._entries.setdefault((entry.index, entry.term), found) != found:
                 message = f"member {step.member} has entry {entry.index} of term {entry.term}"
                 if self._entries[entry.index, entry.term][0] != entry.data:
-                    raise Failed("log_matching", "other data", f"{message} with other data than it had before")
-                is_kept = step.name == SNAPSHOT and entry in step.before.state.log
-                cause = CONFLICT_KEPT if is_kept else "another predecessor"
-                raise Failed("log_matching", cause, f"{message} after another entry than it had before")
+                    raise Failed("log_matching", "", f"{message} with other data than it had before", symptom="other data")
+                message += " after another entry than it had before"
+                if step.name == SNAPSHOT and entry in step.before.state.log:
+                    raise Failed("log_matching", CONFLICT_KEPT, message)
+                raise Failed("log_matching", "", message, symptom="another predecessor")
             previous = entry.term
 
     def _check_commits(self, number: int, state: Observed) -> None:
@@ -181,7 +182,7 @@ class Safety:
             if keeper := self._superseded.get((entry.index, entry.term)):
                 why = f"member {keeper} had that entry when it installed a snapshot with the other one"
                 raise Failed("state_machine_safety", SUPERSEDED_ENTRY, message, why)
-            raise Failed("state_machine_safety", f"a {state.role.value} commits another entry", message)
+            raise Failed("state_machine_safety", "", message, symptom=f"a {state.role.value} commits another entry")
 
     def _check_leader(self, number: int, view: View) -> None:
         state = view.state
@@ -197,7 +198,7 @@ class Safety:
         digest, other = self._digests.setdefault(view.applied, (view.digest, number))
         if digest != view.digest:
             message = f"after entry {view.applied}, member {number} has another state machine than member {other} had"
-            raise Failed("state_machine_safety", "the state machines differ", message)
+            raise Failed("state_machine_safety", "", message, symptom="the state machines differ")
 
 
 def _undoes_change(step: Step) -> bool:

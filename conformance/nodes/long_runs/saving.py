@@ -43,7 +43,9 @@ def repeat_saved(saved: Saved, node: str | None) -> Run:
         raise InvalidInput("node", None, "expected --node with the checkout or the command that has made this run")
     with open_library(node or str(saved.node)) as library:
         validate_node_options(saved.features.options, library.options)
-        return repeat_run(library, saved.case)
+        run = repeat_run(library, saved.case)
+    by_wide_key = {found[0].make_wide_key(): found for found in reversed(run.failures.values())}
+    return run._replace(failures=by_wide_key | run.failures)
 
 
 def write_long_run(file: LineSink, saved: Saved, run: Run) -> None:

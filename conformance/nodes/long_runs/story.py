@@ -48,7 +48,7 @@ def describe_start(run: Run) -> str:
 def tell_story(run: Run, key: str) -> list[str]:
     """Return a sentence for each step up to a failure."""
     failure, last_label = run.failures[key]
-    steps = [step for step in run.cluster.history if step.label <= last_label]
+    steps = run.list_steps(key)
     story = [describe_step(step) for step in steps if step.label < FIRST_LABEL]
     if last_label < FIRST_LABEL:
         return story

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from kubeproof.conformance.nodes.long_runs.calm import Calm
 from kubeproof.conformance.nodes.long_runs.features import Trial
 from kubeproof.conformance.nodes.long_runs.members import READ, REQUESTS, Membership
-from kubeproof.conformance.nodes.long_runs.properties import STALLS, Failed
+from kubeproof.conformance.nodes.long_runs.properties import OF_TRIALS, STALLS, Failed
 from kubeproof.conformance.nodes.long_runs.stalls import explain_open_request
 from kubeproof.conformance.nodes.long_runs.steps import Step, name_members, read_targets
 from kubeproof.conformance.nodes.node import PROPOSE, RESTART, Event, Role
@@ -22,9 +22,24 @@ def run_trials(calm: Calm) -> None:
     calm.converge()
     cluster.checked.update(STALLS)
     for trial in cluster.features.trials:
-        _TRIALS[trial](calm)
+        _run_trial(calm, trial)
     if any(step.after.waiting for step in cluster.history):
         _demand_responses(calm)
+
+
+def _run_trial(calm: Calm, trial: Trial) -> None:
+    cluster = calm.cluster
+    start = len(cluster.history)
+    try:
+        _TRIALS[trial](calm)
+    except Failed as failed:
+        if failed.failure.property in OF_TRIALS:
+            cluster.record.judged.add(trial)
+        else:
+            cluster.record.interrupted.add(trial)
+        raise
+    if len(cluster.history) > start:  # Otherwise it does not apply to this cluster.
+        cluster.record.judged.add(trial)
 
 
 def _count_ticks(calm: Calm) -> int:

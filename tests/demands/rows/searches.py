@@ -12,6 +12,7 @@ MY_RAFT = shlex.quote(shlex.join([sys.executable, str(EXAMPLES / "my_raft.py")])
 REGISTER = "system: register\nsize: {servers: 1, clients: 2}\n"
 BROKEN = "system: register\nsize: {servers: 2, clients: 2}\n"
 KEEPS_LEADER = "--node reference --walks 6 --set node.pre_candidate_keeps_leader=true --jobs 1"
+KEPT_LEADER = "candidate_has_no_leader: a pre-candidate at a timeout"
 RAFT = "system: raft\nsize: {members: 2, terms: 1}\n"
 CRASHING = "system: raft\nsize: {members: 3, terms: 1, crashes: 1, messages: 4}\n"
 NODES = CRASHING.replace("raft", "raft-nodes") + "node: reference\n"
@@ -104,7 +105,7 @@ ROWS = {
     ),
     "explore --accepted": Demand(
         Case(f"explore {KEEPS_LEADER}", 1),
-        Case(f"explore {KEEPS_LEADER} --accepted ok.toml", 0, {"ok.toml": 'candidate_has_no_leader = "known"'}),
+        Case(f"explore {KEEPS_LEADER} --accepted ok.toml", 0, {"ok.toml": f'"{KEPT_LEADER}" = "known"'}),
         explore(REGISTER, 3, "--accepted", "--accepted ok.toml"),
     ),
     "explore --update-accepted": NoDemand("It rewrites the file of --accepted, and the run is judged by the file as it was."),

@@ -51,6 +51,8 @@ class NodeDetails(EvidenceDetails):
     """What was not done, or not to the end, with the reason."""
     causes: list[NodeProblem]
     """The violations and hazards, except those that `--accepted` lists."""
+    whole_runs: int = 0
+    """The number of long runs that no failure has ended early."""
     counterexample: str | None = None
     """The path of the first violation's Run; null without one."""
     replay: str | UnsetType = UNSET

@@ -73,6 +73,11 @@ def run_calm(library: Library, trial: str, **options: Option) -> list[str]:
     return [*repeat_run(library, Case(features, [], has_calm=True)).failures]
 
 
+def name_hazard(run: Run, key: str) -> str | None:
+    hazard = find_hazard(HAZARDS[ETCD.name], run.failures[key][0], run.list_steps(key))
+    return hazard.id if hazard else None
+
+
 @pytest.fixture(scope="module")
 def runs():
     library = create_reference()
@@ -87,7 +92,7 @@ def test_a_joint_quorum_needs_both_majorities_and_no_learner() -> None:
 
 @pytest.mark.essential
 def test_runs_without_a_bug_check_the_properties_and_meet_only_known_hazards(runs) -> None:
-    assert [key for run in runs for key, (failure, _) in run.failures.items() if not find_hazard(ETCD.name, failure)] == []
+    assert [key for run in runs for key in run.failures if not name_hazard(run, key)] == []
     # The reference has no futures.
     assert SENTENCES.keys() - {name for run in runs for name in run.cluster.checked} == {
         "results_are_true",
@@ -136,7 +141,7 @@ def test_a_script_repeats_its_run_step_by_step() -> None:
         ("read_index_before_own_commit", "reads_are_linearizable"),
         ("read_served_locally", "read_quorum"),
         ("pre_vote_answered_with_own_term", "no_panic: term should be set"),
-        ("campaign_with_unapplied_conf_change", "campaign_awaits_changes"),
+        ("campaign_with_unapplied_conf_change", "campaign_awaits_changes: at a timeout, with single changes"),
         ("vote_for_shorter_log", "vote_needs_current_log: a pre-vote"),
         pytest.param("vote_for_shorter_log", "leader_completeness: after a violation of vote_needs", marks=pytest.mark.slow),
         pytest.param("commit_older_term_by_counting", "own_term_committed", marks=pytest.mark.slow),
@@ -238,7 +243,7 @@ def test_a_node_that_reports_no_voters_is_not_blamed_for_its_quorums() -> None:
 def test_state_machines_are_compared_at_equal_indexes() -> None:
     assert run_calm(edit_views(lambda view: structs.replace(view, digest=str(view.applied))), "idle") == []
     differing = edit_views(lambda view: structs.replace(view, digest=view.state.role.value))
-    assert run_calm(differing, "idle") == ["state_machine_safety: the state machines differ"]
+    assert run_calm(differing, "idle") == ["state_machine_safety"]
 
 
 @pytest.mark.parametrize(("outcome", "cause"), [({"error": "dropped"}, "a false rejection"), ({"index": 2}, "a false success")])
@@ -285,14 +290,16 @@ FORMER_VOTER = [
 
 def test_a_lost_leader_is_explained_by_the_refusal_that_causes_it() -> None:
     case = Case(Features(0, 2, {"step_down_on_removal": True}, 1, ()), FORMER_VOTER, has_calm=True)
-    [(failure, _)] = repeat_run(create_reference(), case).failures.values()
+    run = repeat_run(create_reference(), case)
+    [(key, (failure, _))] = run.failures.items()
     assert failure.why[0] == "member 1 refuses its vote to member 2 because its log is more up to date"
-    assert find_hazard(ETCD.name, failure).id == "former_voter_blocks_election"
+    assert name_hazard(run, key) == "former_voter_blocks_election"
     without_later_entry = [move for move in FORMER_VOTER if move.name != "propose"]
     assert repeat_run(create_reference(), case._replace(script=without_later_entry)).failures == {}
     # With a voter that ignores requests, the same symptom is no hazard.
-    [(other, _)] = repeat_run(ignore("MsgVote"), case).failures.values()
-    assert (other.property, find_hazard(ETCD.name, other)) == (failure.property, None)
+    run = repeat_run(ignore("MsgVote"), case)
+    [(key, (other, _))] = run.failures.items()
+    assert (other.property, name_hazard(run, key)) == (failure.property, None)
 
 
 def test_a_failure_says_its_cause_once() -> None:
@@ -300,9 +307,11 @@ def test_a_failure_says_its_cause_once() -> None:
     assert Failure("no_panic", "index N", "member 1 panics: index 3").describe() == "member 1 panics: index 3"
 
 
-def test_a_hazard_belongs_to_its_library_and_has_a_page() -> None:
+def test_a_hazard_belongs_to_its_library_needs_its_fault_and_has_a_page() -> None:
     failure = Failure("leader_is_elected", stalls.NO_VOTER_LEFT, "")
-    assert [bool(find_hazard(family, failure)) for family in (HASHICORP.name, ETCD.name, None)] == [True, False, False]
+    steps = repeat_run(create_reference(), Case(Features(0, 2, {}, 1, ()), FORMER_VOTER, has_calm=False)).cluster.history
+    assert [bool(find_hazard(HAZARDS[program.name], failure, steps)) for program in (HASHICORP, ETCD)] == [True, False]
+    assert not find_hazard(HAZARDS[HASHICORP.name], failure, [step for step in steps if step.name != "change_membership"])
     for hazard in (hazard for hazards in HAZARDS.values() for hazard in hazards):
         assert (PACKAGE / "findings" / hazard.page).is_file()
 
@@ -349,7 +358,7 @@ def test_a_voter_that_has_missed_a_new_one_outruns_its_term(check_quorum, pre_vo
     try:
         calm.converge()
     except Failed as failed:
-        assert find_hazard(ETCD.name, failed.failure).id == hazard
+        assert find_hazard(HAZARDS[ETCD.name], failed.failure, cluster.history).id == hazard
     else:
         assert (hazard, cluster.views[calm.leader].membership.voters) == (None, {3, 4})
 
@@ -402,4 +411,5 @@ def test_a_repeated_snapshot_is_a_known_bug_only_if_a_member_with_entries_reject
         Step(1, 2, None, snapshot, follower, follower, [Message(1, "Response", acknowledges=4)]),
         Step(2, 1, Event("tick"), None, leader, make_view(Role.LEADER, Progress(2, 4, next_index)), []),
     ]
-    assert bool(find_hazard(HASHICORP.name, stalls._explain_lag(cluster, 1, 2, recent).failure)) == is_known
+    failure = stalls._explain_lag(cluster, 1, 2, recent).failure
+    assert bool(find_hazard(HAZARDS[HASHICORP.name], failure, recent)) == is_known

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import kubeproof
-from kubeproof.conformance.nodes.long_runs import campaign, hazards
+from kubeproof.conformance.nodes.long_runs import campaign, flaws, hazards
 from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.results.verdict import Verdict
@@ -19,6 +19,7 @@ from tests.commands import run
 from tests.conformance.nodes.programs import MENDED, edited, written
 
 KEEPS_LEADER = "--set", "node.pre_candidate_keeps_leader=true"
+KEY = "candidate_has_no_leader: a pre-candidate at a timeout"
 
 
 def explore(*arguments: str, patches: tuple = ()) -> tuple[int, dict[str, Any]]:
@@ -42,12 +43,14 @@ def shrink_nothing() -> None:
 def test_failures_with_one_cause_are_one_problem_that_replays(tmp_path: Path) -> None:
     code, result = explore("--node", "reference", "--walks", "6", *KEEPS_LEADER, "--out", str(tmp_path))
     [problem] = [cause for cause in result["causes"] if cause["fails"]]
-    assert (code, result["long_runs"], problem["key"]) == (1, 6, "candidate_has_no_leader")
+    assert (code, result["long_runs"], problem["key"]) == (1, 6, KEY)
     replayed = run(["replay", problem["counterexample"]])
     assert (replayed.returncode, replayed.stdout.split()[0]) == (0, "REPRODUCED")
 
     saved = Path(problem["counterexample"])
     text = saved.read_text()
+    saved.write_text(text.replace(KEY, "candidate_has_no_leader"))  # So an earlier version has saved it.
+    assert run(["replay", str(saved)]).stdout.startswith("REPRODUCED")
     saved.write_text(text.replace('"pre_candidate_keeps_leader":true', '"pre_candidate_keeps_leader":false'))
     assert "no longer occurs" in run(["replay", str(saved)]).stdout
     for wrong, instead, complaint in [('"reference"', '"touch x"', "--node"), ('"sweeps":', '"sweeps":-', "sweeps")]:
@@ -58,16 +61,18 @@ def test_failures_with_one_cause_are_one_problem_that_replays(tmp_path: Path) ->
 
 def test_an_accepted_problem_hides_no_other(tmp_path: Path) -> None:
     file = tmp_path / "known.toml"
-    file.write_text('candidate_has_no_leader = "known"\n')
+    file.write_text(f'"{KEY}" = "known"\n')
     arguments = "--node", "reference", "--walks", "6", *KEEPS_LEADER, "--accepted", str(file), "--out", str(tmp_path)
     code, result = explore(*arguments, patches=(shrink_nothing,))
-    assert (code, result["accepted_differences"]["accepted"]) == (0, ["candidate_has_no_leader"])
+    assert (code, result["accepted_differences"]["accepted"]) == (0, [KEY])
     code, result = explore(*arguments, "--set", "node.read_served_locally=true", patches=(shrink_nothing,))
     assert (code, "read_quorum: too few members" in result["accepted_differences"]["new"]) == (1, True)
 
 
 def know_local_reads() -> None:
-    hazards.HAZARDS[ETCD.name] = (hazards.Hazard("local_reads", "etcd-raft.md", ("too few members",)),)
+    hazards.HAZARDS[ETCD.name] = (
+        hazards.Hazard("local_reads", "etcd-raft.md", ("too few members",), ("read",), flaws.ETCD_READ),
+    )
     shrink_nothing()
 
 
@@ -167,7 +172,7 @@ def test_one_update_accepts_each_violation_of_a_search(tmp_path: Path) -> None:
     code, result = explore(*arguments, "--update-accepted", "--jobs", "1", patches=(search_elections,))
     found = result["accepted_differences"]["new"]
     assert (code, found[0], [cause["key"] for cause in result["causes"]].count(found[0])) == (1, "votes_once: at MsgVote", 1)
-    assert found[1] == "election_safety: in raft-elections"
+    assert found[1] == "election_safety: after a violation of votes_once in raft-elections"
     code, result = explore(*arguments, "--jobs", "1", patches=(search_elections,))
     assert (code, result["accepted_differences"]["accepted"]) == (0, found)
 

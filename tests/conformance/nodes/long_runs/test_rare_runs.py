@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.features import FIXED, Features
-from kubeproof.conformance.nodes.long_runs.hazards import find_hazard
+from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.run import Case, repeat_run
 from kubeproof.conformance.nodes.long_runs.stalls import _was_interrupted_as_candidate
@@ -36,7 +36,8 @@ def play(program, members, script, *, has_calm=False, **options):
 def list_hazards(program, *arguments, **options):
     """Return the hazard of each failure, or else its key."""
     run = play(program, *arguments, **options)
-    return [getattr(find_hazard(program.name, failure), "id", key) for key, (failure, _) in run.failures.items()]
+    hazards = HAZARDS[program.name]
+    return [getattr(find_hazard(hazards, failure, run.list_steps(key)), "id", key) for key, (failure, _) in run.failures.items()]
 
 
 def test_a_requested_snapshot_blocks_the_commits_of_tikv():
@@ -141,7 +142,8 @@ def test_a_stale_last_entry_decides_a_vote_of_hashicorp(conflicts, hazards):
         for _ in range(4):
             take(4, "campaign", {1, 4})
     assert has_snapshot()
-    assert [find_hazard(HASHICORP.name, failure).id for failure, _ in cluster.record.failures.values()] == hazards
+    failures = [failure for failure, _ in cluster.record.failures.values()]
+    assert [find_hazard(HAZARDS[HASHICORP.name], failure, cluster.history).id for failure in failures] == hazards
 
 
 def test_a_candidate_of_hashicorp_keeps_the_leader_that_has_handed_over_to_it():
