@@ -416,11 +416,14 @@ def list_rule_findings(record: Record) -> Iterator[Effect]:
 
 def check_ending(record: Record) -> Iterator[Effect]:
     """Yield a finding if the operator has exited, has not started again, or has not converged."""
+    faulty = {step for fault in record.test.faults for step in range(fault.step, fault.step + fault.span)}
     for reason, step, message, _ in (*record.exits, record.ending):
-        if reason in ("exit", "no-start", "no-convergence"):
-            yield make_effect(
-                properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], record.conceal(message), step
-            )
+        if reason == "exit":
+            # The fault may explain the first exit, which the plan accepts. One in a later step has another cause.
+            is_later = record.exits and step > record.exits[0].step and step not in faulty
+            yield make_effect(properties.NO_EXIT, ["later exit" if is_later else reason], record.conceal(message), step)
+        elif reason in ("no-start", "no-convergence"):
+            yield make_effect(properties.CONVERGES, [reason], record.conceal(message), step)
 
 
 def format_denied_request(denied: Denied) -> str:

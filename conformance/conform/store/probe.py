@@ -364,8 +364,10 @@ def _contains(collection_or_name: str, name: str) -> bool:
 
 
 def _generalize(text: str) -> str:
-    """Return a text without what differs between runs: numbers, and the names and values of single keys."""
-    return re.sub(r"\d+([.,]\d+)*", "N", re.sub(r"\w+/\S*[^\s/,:]", "KEY", text))
+    """Return a text without what differs between runs: numbers, the names and values of keys, and the names of collections."""
+    text = re.sub(r"\w+/\S*[^\s/,:]", "KEY", text)
+    text = re.sub(r"\w+/", "COLLECTION", text)
+    return re.sub(r"\d+([.,]\d+)*", "N", text)
 
 
 def _describe_change(expected: Sequence[object], got: Sequence[object]) -> str:

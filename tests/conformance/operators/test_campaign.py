@@ -34,7 +34,7 @@ from kubeproof.conformance.operators.harness.record import (
     Webhook,
 )
 from kubeproof.conformance.operators.ledger import Case
-from kubeproof.conformance.operators.oracles import UNWATCHED
+from kubeproof.conformance.operators.oracles import UNWATCHED, check_ending
 from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
@@ -787,3 +787,10 @@ def test_a_test_that_an_accepted_effect_ends_is_not_checked(scripted: Any) -> No
     found = result()
     assert (found.verdict, KILL in found.message, f"{TESTS - 1} of {TESTS} cases" in found.text) == ("unknown", True, True)
     assert result(only="^reject").verdict == "holds"
+
+
+@pytest.mark.parametrize(("step", "is_accepted"), [(1, True), (2, False)])
+def test_an_accepted_exit_does_not_cover_one_in_a_later_step(step: int, is_accepted: bool) -> None:
+    exits = Ending("exit", 1, "it exits"), Ending("exit", step, "it exits")
+    record = Record(OperatorTest((Fault("down", 1),)), Ending("completed", 2), (), exits=exits)
+    assert [identify(finding) == campaign.EXIT_ID for finding in check_ending(record)] == [True, is_accepted]

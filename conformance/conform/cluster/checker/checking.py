@@ -116,6 +116,8 @@ def check_trace(
         if may_follow_from_sharing(found, shared):
             account.outside[finding.property] = MAY_CONFUSE
             continue
+        if found.is_secondary and any(earlier.excuse for earlier in account.findings):
+            continue  # It may follow from that known flaw.
         step = finding.step or 1
         for possible in settings.releases:
             scene = _ClusterScene(cluster, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)

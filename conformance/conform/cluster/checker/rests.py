@@ -1,6 +1,7 @@
 """Checks that a whole cluster has converged at a rest: by the rules, by the reference, and for lost writes.
 
-An object that a rule rejects is not also compared, so that one cause has one finding.
+An object that a rule rejects is not also compared, so that one cause has one finding. With `--accepted` it is, since the user
+may accept that finding.
 """
 
 from collections.abc import Callable, Collection, Iterator
@@ -21,6 +22,7 @@ from kubeproof.conformance.operators.harness.control_plane.rules import ESTABLIS
 from kubeproof.conformance.operators.harness.record import Key, RuleFinding
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.findings import Finding
+from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, Object, controller, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded, make_object_key
@@ -66,8 +68,8 @@ def check_rest(rest: Rest, cluster: ReplayedCluster, results: Results) -> list[F
         found += describe_all(rule.id, _check_converged(rule, rest, cluster, results))
     wrong = [value for each in found for value in each.finding.evidence[0].values]
     excluded = {*map(uid, wrong), *map(controller, wrong)}
-    for check in _compare_state(rest, cluster, excluded, results):
-        found += describe_all(EXPLAINED, check)
+    for check, is_secondary in _compare_state(rest, cluster, excluded, results):
+        found += [each._replace(is_secondary=is_secondary) for each in describe_all(EXPLAINED, check)]
     lost = [*_list_lost_writes(rest, cluster, results)]
     return [*reversed(lost), *found]
 
@@ -143,12 +145,14 @@ def _find_exemption(mismatch: Mismatch, actors: Collection[str], rest: Rest, clu
     return absence or find_neglect(cluster.trace, kind, mismatch.about, mismatch.code, rest.time)
 
 
-def _compare_state(rest: Rest, cluster: ReplayedCluster, excluded: Collection[str], results: Results) -> Iterator[Check]:
-    """Compare the objects of the watched kinds with the reference, except those whose uids are `excluded`."""
+def _compare_state(
+    rest: Rest, cluster: ReplayedCluster, excluded: Collection[str], results: Results
+) -> Iterator[tuple[Check, bool]]:
+    """Compare the objects of the watched kinds with the reference. Yield each check, and whether its object is already wrong."""
     history = cluster.view_at_rest(rest)
     watched = cluster.trace.listed_at
     for pod in history.objects.all("pods") if "pods" in watched else ():
-        yield results.run(EXPLAINED, partial(reference.compare_unbound, pod))
+        yield results.run(EXPLAINED, partial(reference.compare_unbound, pod)), False
     wrong = {*excluded}
     for actor, kind, is_converging, compare in _list_comparisons(watched):
         # A kind without any object may be served and still count as unwatched (store.py).
@@ -158,17 +162,18 @@ def _compare_state(rest: Rest, cluster: ReplayedCluster, excluded: Collection[st
             continue
         for owner in filter(is_converging, history.objects.all(kind)):
             results.settings.limits.check()
-            if uid(owner) in wrong or cluster.is_presumed(owner):
+            is_wrong = uid(owner) in wrong
+            if (is_wrong and not is_accepting()) or cluster.is_presumed(owner):
                 continue
             check = results.compare(actor, partial(compare, owner), history)
             if _may_be_pending([actor], rest):
                 if isinstance(check, Mismatch):
                     results.uncompared.add(f"those that {actor} had not yet made after a short pause")
             elif not isinstance(check, Mismatch):
-                yield check
+                yield check, is_wrong
             elif not find_neglect(cluster.trace, kind, owner, check.code.partition(" ")[0], rest.time):
                 wrong.add(uid(owner))
-                yield check
+                yield check, is_wrong
 
 
 def _list_comparisons(watched: Collection[str]) -> Iterator[tuple[str, str, Callable[[Object], bool], Callable[..., Check]]]:

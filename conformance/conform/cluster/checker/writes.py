@@ -15,6 +15,7 @@ from kubeproof.conformance.conform.cluster.trace.trace import Change
 from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.conform.specifications import Refinement, check_refinement
 from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.settings.acceptance import is_accepting
 from kubeproof.conformance.systems.kubernetes.objects.fields import READ_ERRORS, uid
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
@@ -46,8 +47,9 @@ def check_change(
             checks = _check_write(write, cluster.history, results)
         if not any(map(is_violated, checks.values())):
             break
+    breaks_rule = any(is_violated(check) for id_, check in checks.items() if id_ != EXPLAINED)
     return [
-        _describe_write(id_, mismatch, write, change, cluster)
+        _describe_write(id_, mismatch, write, change, cluster)._replace(is_secondary=breaks_rule and id_ == EXPLAINED)
         for id_, check in checks.items()
         for mismatch in results.count(id_, check)
     ]
@@ -56,7 +58,7 @@ def check_change(
 def _check_write(write: Write, history: History, results: Results) -> dict[str, Check]:
     rules = CHECKER.about(write.kind, write.actor, write.change)
     checks = {rule.id: results.run(rule.id, partial(rule.holds, write, history)) for rule in rules}
-    if not any(map(is_violated, checks.values())):
+    if is_accepting() or not any(map(is_violated, checks.values())):  # The user may accept what a rule finds.
         checks[EXPLAINED] = each_of([_check_effect(effect, write, history, results) for effect in list_effects(write)])
     return checks
 

@@ -86,7 +86,7 @@ def test_a_requested_feature_whose_plans_cannot_start_prevents_a_pass(named, ima
         patch.object(campaign, "play", succeed),
         patch("kubeproof.conformance.conform.components.list_chosen", return_value=["deployment", "daemonset"]),
     ):
-        tested = conform(*named, cluster_nodes=image)
+        tested = conform(*named, cluster_nodes=image, accepted="accepted.toml", update_accepted=True)
     assert tested.properties[STEPS_ACCEPTED] == "holds"
     assert "daemonset" in tested.skipped_plans
     if lack:
