@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from itertools import chain, combinations, islice
 from math import inf
+from operator import attrgetter
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
@@ -34,6 +35,7 @@ NEAR_S = 60
 MANY_UIDS = 20
 """Two API servers of one cluster do not each serve so many objects and accounts, and yet none of the other's."""
 _UID = re.compile(rb'uid[\\": ]+([0-9a-f-]{36})')
+_VERSION = re.compile(rb'resourceVersion[\\": ]+([1-9]\d{0,18})')
 _AUDIT_ID = re.compile(rb'auditID[\\": ]+([\w-]+)')
 _TIMES = [re.compile(key + rb'[\\": ]+(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)[.\d]*Z') for key in (b"stageTimestamp", b'"timestamp')]
 """The second is that of GKE."""
@@ -54,14 +56,19 @@ class _Marks:
     clusters: set[str] = field(default_factory=set)
     first_events: set[Hashable] = field(default_factory=set)
     """Inputs that share one are versions of one recording, and not its parts."""
+    first_version: int = 0
+    last_version: int = 0
+    """The lowest resourceVersion at its start, and the highest at its end, or 0."""
     start: float = inf
     end: float = -inf
     """It has no span unless it has times with a year and a zone."""
 
     def read_events(self, blocks: Iterable[bytes]) -> None:
         """Read an audit log or a watch, without decoding its JSON."""
+        block = b""
         for number, block in enumerate(blocks):
             if number == 0:
+                self.first_version = min(map(int, _VERSION.findall(block)), default=0)
                 self.first_events.update(_AUDIT_ID.findall(block)[:1])
             self.uids.update(_UID.findall(block))
             if times := _TIMES[0].findall(block) or _TIMES[1].findall(block):
@@ -69,6 +76,7 @@ class _Marks:
                     self._extend(
                         *[datetime.fromisoformat(pick(times).decode()).replace(tzinfo=UTC).timestamp() for pick in (min, max)]
                     )
+        self.last_version = max(map(int, _VERSION.findall(block)), default=0)
 
     def read_entries(self, entries: Sequence[Entry]) -> None:
         """Take the lines of one component."""
@@ -94,7 +102,8 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
             continue
         shares_name = not (one.uids.isdisjoint(other.uids) and one.ids.isdisjoint(other.ids))
         apart_s = _measure_gap(one, other)
-        if (shares_name and apart_s <= ROTATION_S) or (one.folder not in mixed and _are_neighbours(one, other)):
+        is_continued = (shares_name or _counts_on(one, other)) and apart_s <= ROTATION_S
+        if is_continued or (one.folder not in mixed and _are_neighbours(one, other)):
             yield Link(first, second, is_certain=True)
         elif _may_be_related(one, other, apart_s, shares_name=shares_name):
             has_other_objects = bool(one.uids and other.uids) and not shares_name
@@ -105,6 +114,12 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
 def _measure_gap(one: _Marks, other: _Marks) -> float:
     """Return the time between two inputs. It is negative if they overlap, and infinite if one has no span."""
     return max(one.start - other.end, other.start - one.end)
+
+
+def _counts_on(one: _Marks, other: _Marks) -> bool:
+    """Whether a log follows another in the same folder, with higher resourceVersions. A rotation may part all objects."""
+    earlier, later = sorted((one, other), key=attrgetter("start"))
+    return one.folder == other.folder and earlier.end <= later.start and 0 < earlier.last_version < later.first_version
 
 
 def _are_rivals(one: _Marks, other: _Marks) -> bool:
@@ -131,7 +146,10 @@ def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: 
     if shares_name:
         return True  # A restore or a second leader of a term may come at any later time.
     if one.uids and other.uids:
-        return apart_s <= 0 and min(len(one.uids), len(other.uids)) < MANY_UIDS
+        if apart_s <= 0:
+            return min(len(one.uids), len(other.uids)) < MANY_UIDS
+        earlier, later = sorted((one, other), key=attrgetter("start"))
+        return apart_s <= NEAR_S and earlier.last_version < later.last_version
     return apart_s <= NEAR_S or apart_s == inf
 
 

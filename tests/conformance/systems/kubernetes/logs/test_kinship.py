@@ -73,6 +73,7 @@ CASES = {
     "a cluster that may have been set up again": (make_etcd_log(1), make_etcd_log(2, at=9000), False, "unknown"),
     "a lost update": (FIRST, make_audit_log((2, 10, 12), (3, 12, 13)), True, "violated"),
     "a rotation": (FIRST, make_audit_log((2, 11, 12), (3, 12, 13)), True, "holds"),
+    "a rotation between two objects": (FIRST, make_audit_log((2, 12, 13), (3, 13, 14), uid=2), True, "holds"),
     "a lost update after a pause": (FIRST, make_audit_log((900, 10, 12), (901, 12, 13)), False, "unknown"),
     "excerpts": (FIRST, make_audit_log((900, 20, 21), (901, 21, 22)), False, "holds"),
     "two stores in turn": (FIRST, make_audit_log((2, 9, 10), (3, 10, 11), uid=2), False, "holds"),
