@@ -16,6 +16,7 @@ from kubeproof.conformance.nodes.long_runs.members import (
     REQUESTS,
     SNAPSHOT,
     TIMEOUT_NOW,
+    Membership,
     View,
     is_change,
 )
@@ -228,7 +229,12 @@ class Authority:
         membership = step.before.membership
         if membership.is_quorum(counted) or step.after.membership.is_quorum(counted):
             return
-        cause = "too few voters" if counted <= membership.electorate else "a non-voter may have counted"
+        if not counted <= membership.electorate:
+            cause = "a non-voter may have counted"
+        elif any(Membership(half).is_quorum(counted) for half in (membership.voters, membership.outgoing)):
+            cause = "only one half of a joint membership"
+        else:
+            cause = "too few voters"
         self._report(step, property_, cause, f"member {step.member} {deed} of {name_members(counted)}, but has {membership}")
 
     def _check_transfer(self, step: Step, target: int) -> None:

@@ -61,7 +61,7 @@ class Failure(NamedTuple):
     message: str
     why: tuple[str, ...] = ()
     symptom: str = ""
-    """What stored keys and Runs have in place of the cause."""
+    """What stored keys have in place of the cause."""
 
     def describe(self) -> str:
         """Return the message with the cause. That of a panic is its text, which the message already has."""

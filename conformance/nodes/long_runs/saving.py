@@ -13,6 +13,7 @@ from kubeproof.conformance.nodes.options import validate_node_options
 from kubeproof.conformance.run.reading.ndjson import explain_validation_error
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import LONG_RUN_SYSTEM, Event, Header, LineSink, write_run
+from kubeproof.conformance.run.settings.acceptance import read_property
 
 
 class Saved(msgspec.Struct, forbid_unknown_fields=True):
@@ -44,8 +45,11 @@ def repeat_saved(saved: Saved, node: str | None) -> Run:
     with open_library(node or str(saved.node)) as library:
         validate_node_options(saved.features.options, library.options)
         run = repeat_run(library, saved.case)
-    by_wide_key = {found[0].make_wide_key(): found for found in reversed(run.failures.values())}
-    return run._replace(failures=by_wide_key | run.failures)
+    if saved.key in run.failures:
+        return run
+    # An earlier version may have named the cause differently. The replay still compares each step.
+    alike = [found for found in run.failures.values() if found[0].property == read_property(saved.key)]
+    return run._replace(failures={saved.key: alike[-1]}) if alike else run
 
 
 def write_long_run(file: LineSink, saved: Saved, run: Run) -> None:

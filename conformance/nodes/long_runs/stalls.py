@@ -59,7 +59,12 @@ def explain_stall(
         return _explain_no_leader(cluster, views, steps)
     view = views[leader]
     if not any(entry.data in proposed and entry.term == view.state.term for entry in view.state.log):
-        cause = "the leader drops proposals" if view.membership.has_vote(leader) else "the leader is no voter"
+        if not view.membership.has_vote(leader):
+            cause = "the leader is no voter"
+        elif view.state.commit_index < view.last[1]:
+            cause = "the leader drops proposals while it cannot commit earlier ones"
+        else:
+            cause = "the leader drops proposals"
         return Failed(
             "commands_are_committed", cause, f"member {leader} is leader, but appends no command", _describe(leader, view)
         )

@@ -143,6 +143,8 @@ def test_a_script_repeats_its_run_step_by_step() -> None:
         ("pre_vote_answered_with_own_term", "no_panic: term should be set"),
         ("campaign_with_unapplied_conf_change", "campaign_awaits_changes: at a timeout, with single changes"),
         ("vote_for_shorter_log", "vote_needs_current_log: a pre-vote"),
+        ("election_without_joint_quorum", "pre_vote_quorum: only one half of a joint membership"),
+        ("lost_append_not_repeated", "commands_are_committed: the leader drops proposals while"),
         pytest.param("vote_for_shorter_log", "leader_completeness: after a violation of vote_needs", marks=pytest.mark.slow),
         pytest.param("commit_older_term_by_counting", "own_term_committed", marks=pytest.mark.slow),
     ],
