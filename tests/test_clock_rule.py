@@ -30,6 +30,7 @@ EXCEPTIONS = {
     "conformance/systems/kubernetes/inputs/remote/proxy.py": "A download that stalls is unknown.",
     "conformance/systems/kubernetes/inputs/remote/cache.py": "It deletes unused downloads.",
     "conformance/cli/doctor.py": "It tests running programs.",
+    "conformance/run/process/program_output.py": "It waits for a running program.",
     "conformance/cli/wrong_files.py": "It looks for a hint about a file that a command cannot read.",
     "conformance/commands/explore/stepping.py": "It keeps an interactive page responsive.",
     "conformance/run/disk/kept.py": "It dates a kept result.",
