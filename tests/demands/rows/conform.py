@@ -124,8 +124,8 @@ CLUSTER = {
     ),
     "--context": slow(SCALES, cluster(3, "scaling.yaml --context other", "other"), refuse_cluster("--context ''", "--context")),
     "--generate": slow(
-        cluster(0, "--generate 1 --family replica-set", "1 plan"),
-        cluster(0, "--generate 2 --family replica-set", "2 plans"),
+        cluster(0, "--generate 1 --family replica-set", "1 of 1 case"),
+        cluster(0, "--generate 2 --family replica-set", "2 of 2 cases"),
         "Each of its plans is drawn for the components that the cluster has, and a run without any plan is unknown.",
     ),
     "--family": slow(

@@ -300,3 +300,12 @@ def test_requests_and_watches_are_of_one_resource(group):
     stream = Stream("informer", SimpleNamespace(name="s0"), address.collection, record.journal)
     stream.record("LIST", {"namespace": "test", "resourceVersion": "6", "items": []})
     assert "violated" in decide(record).values()
+
+
+def test_the_errors_of_one_verb_hide_none_of_another():
+    record = Record()
+    tally = Tally(record.journal)
+    for verb in ("list", "list", "list", "list", "patch"):
+        request = Request(verb, ALL)
+        tally.check_response(request, Response(500, {}, respond(record, request, 500, {})))
+    assert [entry.verb for entry in record.journal.entries if "required" in entry.args] == ["list", "patch"]

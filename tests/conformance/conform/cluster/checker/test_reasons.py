@@ -11,6 +11,7 @@ import kubeproof
 from kubeproof.conformance.conform.cluster.checker.checking import join_plans
 from kubeproof.conformance.conform.explanations import EXPLAINED, OTHER_WRITES
 from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.impl.client.requests import (
     CONFIG_MAPS,
     CRON_JOBS,
@@ -398,3 +399,24 @@ def test_a_scheduler_may_take_another_victim_only_in_a_tie(monkeypatch, prioriti
     decision = decide(check_lines(lines))
     assert {*list_codes(decision)} == {*codes}
     assert "deletion" not in decision.not_judged.get(OTHER_WRITES, "")
+
+
+def test_with_a_file_of_differences_each_wrong_field_of_a_pod_is_found():
+    lines = [("admission", {"added": []}), *deepcopy(record_start())]
+    with accept_keys(()):
+        assert decide(check_lines(lines)).verdict == "holds"
+        for pod in select(lines, "pods"):
+            pod["spec"] |= {"subdomain": "other", "hostname": "other"}
+        assert {*list_codes(decide(check_lines(lines)))} == {"pods spec.subdomain", "pods spec.hostname"}
+
+
+def test_a_saved_run_ties_a_key_to_its_plan(tmp_path):
+    lines = [("admission", {"added": []}), *deepcopy(record_start())]
+    right = deepcopy(lines)
+    for pod in select(lines, "pods"):
+        pod["spec"]["subdomain"] = "other"
+    accepted = tmp_path / "accepted.toml"
+    run = save_run(tmp_path / "run.ndjson", first=lines, second=right)
+    assert kubeproof.check(run, accepted=accepted, update_accepted=True).verdict == "violated"
+    assert kubeproof.check(run, accepted=accepted).verdict == "holds"
+    assert kubeproof.check(save_run(tmp_path / "run.ndjson", first=lines, second=lines), accepted=accepted).verdict == "violated"
