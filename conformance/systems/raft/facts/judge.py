@@ -15,7 +15,7 @@ from kubeproof.conformance.run.reading.format import CheckedTrace, Recording, st
 from kubeproof.conformance.run.reading.ndjson import is_regular_file
 from kubeproof.conformance.run.reading.skipped_lines import get_skipped_lines
 from kubeproof.conformance.run.reading.unread import UnreadKey, UnreadKeys, get_unread_keys
-from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Evidence
@@ -78,11 +78,13 @@ def _find_certain_violation(recordings: Sequence[Recording], limits: Limits, *, 
 def _check_groups(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None) -> CheckedTrace:
     readers = [FactReader(path, blocks, limits) for path, blocks in recordings]
     results: list[CheckedTrace] = []
+    subjects = Account()
     errors: list[InvalidInput] = []
     for group, streams in split_groups(readers):
         declared = _collect_declarations(readers, clock_skew, merges=merges)
         try:
-            result = _GroupCheck(recordings, group, streams, declared, merges=merges).run()
+            check = _GroupCheck(recordings, group, streams, declared, merges=merges)
+            result = check.run()
         except InvalidInput as error:  # It must not hide the violation of another group.
             errors.append(error)
             continue
@@ -91,9 +93,10 @@ def _check_groups(recordings: Sequence[Recording], limits: Limits, *, merges: bo
             errors.clear()
             break
         results.append(result)
+        subjects.extend(check.account_for_subject(result.account))
     if errors:
         raise errors[0]
-    total = results[0] if len(results) == 1 else _sum_groups(results)
+    total = results[0] if len(results) == 1 else _sum_groups(results, subjects)
     if clock_skew is not None:
         total.account.demands.append(CLOCK_SKEW)
     return total._replace(remarks=[*total.remarks, *(reader.remark for reader in readers)])
@@ -108,9 +111,10 @@ def _collect_declarations(readers: Sequence[FactReader], skew: float | None, *, 
     return Declarations(is_ordered, Clock(is_ordered and not merges, skew), quorums)
 
 
-def _sum_groups(results: Sequence[CheckedTrace]) -> CheckedTrace:
+def _sum_groups(results: Sequence[CheckedTrace], subjects: Account) -> CheckedTrace:
     """Return the account of several groups. A property is checked if some group could have violated it."""
     account = Account()
+    account.extend(subjects)
     for result in results:
         account.extend(result.account)
     account.checked = list(dict.fromkeys(account.checked))
@@ -135,6 +139,7 @@ class _GroupCheck:
         merges: bool,
     ) -> None:
         self._recordings = recordings
+        self._name = "the facts without a group" if group is None else f"group {group}"
         self._prefix = "" if group is None else f"in group {shortened(group)}, "
         self._streams = streams
         self._declared = declared
@@ -149,6 +154,17 @@ class _GroupCheck:
         if Stored not in self._omissions.hooks:
             self._unread.dismiss("write")
         return self.check_partly() if self._omissions.hide_state() else self._check_fully()
+
+    def account_for_subject(self, own: Account) -> Account:
+        """Return whether the group, whose check has the account `own`, was checked or was idle. No other vouches for it."""
+        problem = f"no property can be checked in {shortened(self._name)}"
+        subject = Demand(DemandKind.PART, self._name, problem, "print the same kinds of fact for all groups")
+        account = Account(demands=[subject])
+        if decide(own).properties:
+            account.used.add(subject)
+        elif self._omissions.show_idleness():
+            account.excused.add(subject)
+        return account
 
     def _check_fully(self) -> CheckedTrace:
         order = Order(self._streams, self._declared, merges=self._merges)

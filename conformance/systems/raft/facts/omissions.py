@@ -7,7 +7,7 @@ was not printed, only the rules in `partial` apply.
 from collections.abc import Sequence, Set
 
 from kubeproof.conformance.systems.raft.facts import lines
-from kubeproof.conformance.systems.raft.facts.lines import Append, Apply, Commit, Role, Start, Stored, Term, Vote
+from kubeproof.conformance.systems.raft.facts.lines import Append, Apply, Commit, Crash, Role, Start, Stored, Term, Vote
 from kubeproof.conformance.systems.raft.facts.streams import FactStream
 from kubeproof.conformance.systems.raft.trace import properties
 
@@ -52,6 +52,10 @@ class Omissions:
     def hide_state(self) -> bool:
         """Return whether the nodes evidently have a past, terms, entries or finished writes that no fact reports."""
         return self.starts_midway or self.lacks_stored or self._hide_terms() or self._hide_entries()
+
+    def show_idleness(self) -> bool:
+        """Return whether all nodes have started, and none has done anything that a property is about."""
+        return not self.starts_midway and self.hooks <= {Start, Role, Crash}
 
     def _hide_terms(self) -> bool:
         if self.hooks & {Term, Vote} or Append not in self.hooks:
