@@ -23,6 +23,7 @@ from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Tr
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS, Overrun, is_saved_by_pings, measure_overrun
 from kubeproof.conformance.systems.election.trace.progress import (
     EXITS_MAX,
+    Span,
     Vacancy,
     find_vacancy,
     measure_delay_ms,
@@ -101,6 +102,7 @@ def check_against_specification(_format: str, inputs: Sequence[Recording], limit
 def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Account:
     """Return the account of a trace with events. Each finding has its cause or hazard as `code`. Raises LimitReached."""
     account = _account_for_work(trace)
+    breaches = []
     for rejection in find_rejections(trace, limits):
         if _is_imprecision(rejection):
             continue
@@ -108,10 +110,10 @@ def check_trace(trace: Trace, forbidden: Collection[str], limits: Limits) -> Acc
             reason = f"in the test {trace.options.test}, the machine has delayed the rival beyond its lease"
             account.gaps.append(Gap(GapKind.UNSETTLED, reason))
         elif rejection.guard in OF_WRITES:
-            _check_write(trace, rejection, account)
-        else:
-            _check_work(trace, rejection, account)
-    _check_overlap(trace, account)
+            breaches.append(_check_write(trace, rejection, account))
+        elif breach := _check_work(trace, rejection, account):
+            breaches.append(breach)
+    _check_overlap(trace, breaches, account)
     if vacancy := find_vacancy(trace):
         _check_vacancy(trace, vacancy, account)
     for index, finding in enumerate(account.findings):
@@ -179,7 +181,8 @@ def _is_imprecision(rejection: Rejection) -> bool:
     return rejection.time_ms >= replaced.time_ms + replaced.duration_ms - RECORD_PRECISION_MS
 
 
-def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
+def _check_write(trace: Trace, rejection: Rejection, account: Account) -> Span:
+    """Report a forbidden write, and return the time for which the replaced record would still have been valid."""
     replaced = rejection.write
     assert replaced is not None
     age_ms = rejection.time_ms - replaced.time_ms
@@ -191,12 +194,14 @@ def _check_write(trace: Trace, rejection: Rejection, account: Account) -> None:
     message = f"{deed} {age} after its renewal, although it lasts {format_seconds(duration_ms)}"
     finding = _make_finding(trace, rejection, LEADER_HOLDS if is_takeover else RELEASES_OWN, message, cause)
     account.findings.append(finding._replace(evidence=build_timeline(trace, rejection.time_ms + REMAINDER_MS)))
+    return Span(rejection.time_ms, replaced.time_ms + duration_ms)
 
 
-def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
+def _check_work(trace: Trace, rejection: Rejection, account: Account) -> Span | None:
+    """Report work without a valid lock, and return its time, unless it is too short to be certain."""
     overrun = measure_overrun(trace, rejection)
     if rejection.guard not in (EARLY_RELEASE, UNWRITTEN_START) and overrun.end_ms - rejection.time_ms <= OUTPUT_MS:
-        return
+        return None
     name = RELEASES_LAST if rejection.guard == EARLY_RELEASE else LEADER_HOLDS
     cause = causes.explain_overrun(trace, rejection, overrun)
     finding = _make_finding(trace, rejection, name, _describe_overrun(trace, rejection, overrun), cause)
@@ -220,6 +225,7 @@ def _check_work(trace: Trace, rejection: Rejection, account: Account) -> None:
         account.findings.append(_excuse(finding._replace(property=ONE_WORKER), hazards.NEEDS_PINGS))
     else:
         account.findings.append(finding)
+    return Span(rejection.time_ms, overrun.end_ms)
 
 
 def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> str:
@@ -235,20 +241,29 @@ def _describe_overrun(trace: Trace, rejection: Rejection, overrun: Overrun) -> s
     return start if overrun.end_ms - rejection.time_ms <= OUTPUT_MS else f"{start}, and stays so for {duration}"
 
 
-def _check_overlap(trace: Trace, account: Account) -> None:
-    """By the proof, two leaders follow from another finding, or from a write that no candidate has sent."""
+def _check_overlap(trace: Trace, breaches: Sequence[Span], account: Account) -> None:
+    """By the proof, two leaders follow from one of the reported `breaches`, or from a write that no candidate has sent."""
     overlap_ms = measure_overlap_ms(trace)
     if overlap_ms <= OUTPUT_MS:
         return
-    message = f"two candidates act as leader for {format_seconds(overlap_ms)}"
+    message = _describe_overlap(overlap_ms)
+    writes = [event for event in trace.events if event.action == "write" and event.actor == ADMIN]
+    lease_ms = 1000 * trace.options.timers.lease
+    deletions = [Span(write.time_ms, write.time_ms + lease_ms) for write in writes if write.args.record is None]
     if reason := next((finding for finding in account.findings if finding.excuse is None), None):
         account.findings.append(reason._replace(property=ONE_LEADER, message=message, step=None, evidence=(), guard=None))
-    elif any(event.action == "write" and event.actor == ADMIN and event.args.record is None for event in trace.events):
+    elif deletions:
         message = f"{RIVAL} acquires a new {trace.options.lock} while the holder of the deleted one acts as leader"
         finding: TraceFinding = Finding(ONE_WORKER, message, evidence=build_timeline(trace, trace.events[-1].time_ms))
         account.findings.append(_excuse(finding, hazards.DELETED))
-    elif not account.findings and not account.gaps:
-        account.gaps.append(Gap(GapKind.UNSETTLED, f"{message}, within the precision of the records", (ONE_LEADER,)))
+    unexplained_ms = measure_overlap_ms(trace, [*breaches, *deletions])
+    if unexplained_ms > OUTPUT_MS:
+        doubt = f"{_describe_overlap(unexplained_ms)}, within the precision of the records"
+        account.gaps.append(Gap(GapKind.UNSETTLED, doubt, (ONE_LEADER,)))
+
+
+def _describe_overlap(overlap_ms: int) -> str:
+    return f"two candidates act as leader for {format_seconds(overlap_ms)}"
 
 
 def _check_vacancy(trace: Trace, vacancy: Vacancy, account: Account) -> None:

@@ -3,14 +3,21 @@
 No finite trace refutes the theorem `a_candidate_leads`. So it gets a deadline: twice what client-go needs at worst.
 """
 
-from collections.abc import Iterator
-from itertools import pairwise
+from collections.abc import Collection, Iterator
+from itertools import groupby, pairwise
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.election.trace.events import HARNESS, RIVAL, Event, Timers, Trace
 
 EXITS_MAX = 3
 """A driver that exits so often without a fault, and without becoming leader, does not get there."""
+
+
+class Span(NamedTuple):
+    """The time in which one cause can let two candidates act as leader."""
+
+    start_ms: int
+    end_ms: int
 
 
 class Vacancy(NamedTuple):
@@ -30,9 +37,15 @@ def compute_patience_s(timers: Timers, duration_ms: int) -> float:
     return 2 * (timers.compute_takeover_s() + longer_s)
 
 
-def measure_overlap_ms(trace: Trace) -> int:
-    """Return for how long two candidates act as leader. A paused one does not."""
-    return sum(end_ms - start_ms for start_ms, end_ms, count in _count_leaders(trace) if count > 1)
+def measure_overlap_ms(trace: Trace, excepted: Collection[Span] = ()) -> int:
+    """Return for how long two candidates act as leader. A paused one does not. An overlap that touches a span is `excepted`."""
+    total_ms = 0
+    for is_overlap, group in groupby(_count_leaders(trace), lambda interval: interval[2] > 1):
+        intervals = [*group]
+        start_ms, end_ms = intervals[0][0], intervals[-1][1]
+        if is_overlap and not any(span.start_ms < end_ms and start_ms <= span.end_ms for span in excepted):
+            total_ms += end_ms - start_ms
+    return total_ms
 
 
 def measure_leaderless_ms(trace: Trace) -> int:
