@@ -21,6 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     open_period,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import FAILED_ATTEMPTS, RETRY_S, find_known_end
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.writes import Writes
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import OVER_QUOTA, classify_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
@@ -30,15 +31,15 @@ CORRUPT = "CORRUPT"
 _RAISED = re.compile(r"alarm\W{1,4}[A-Z]+(?: raised)?")
 
 
-def find_alarms(logs: Sequence[Log], writes: list[float], end: float) -> Iterator[Period]:
-    """Yield the periods of each alarm. `writes` are the times of successful writes, and `end` is that of the last line."""
+def find_alarms(logs: Sequence[Log], writes: Writes, end: float) -> Iterator[Period]:
+    """Yield the periods of each alarm. `end` is that of the last line."""
     lines = sorted((line for log in logs for line in log.lines if line.error and _read_alarm(line)), key=attrgetter("time"))
     for alarm in NOSPACE, CORRUPT:
         disarmed = sorted(line.time for log in logs for line in log.lines if (line.kind, line.other) == (Kind.DISARMS, alarm))
-        recoveries = sorted([*disarmed, *writes])
         periods = []
         for run in split_runs([line for line in lines if _read_alarm(line) == alarm], RETRY_S):
             last = max(line.last_time for line in run)
+            recoveries = sorted([*disarmed, *writes.list_times(max(line.log.lines[-1].last_time for line in run))])
             # A client may log a rejection just after the alarm has ended.
             over = find_next(recoveries, max(run[0].time - INSTANT_S, last - CLOCKS_DIFFER_S))
             if _has_ceased(run, last, min(over, find_known_end((line.log.lines[-1] for line in run), end))):

@@ -10,9 +10,9 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.service import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import Store
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.successors import doubt_exits
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses import describe_bystanders, find_witnesses
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.writes import Writes
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
@@ -44,18 +44,17 @@ def build_state(
     of_stores = {line.log.name: member.name for store in stores for member in store.members for line in member.lines}
     bystanders = components.keys() - watched - of_stores.keys() if watched or of_stores else set()
     # What other programs log ends no failure of the control plane.
-    lines = [line for log in logs if log.name not in bystanders for line in log.lines]
-    end = max((line.last_time for line in lines if is_plausible(line.time)), default=0.0)
+    own = [log for log in logs if log.name not in bystanders]
+    end = max((line.last_time for log in own for line in log.lines if is_plausible(line.time)), default=0.0)
     renewals = [period for period in audited if period.name.endswith(ELECTED)]
-    writes = [line.time for line in lines if line.kind in (Kind.ACQUIRES, Kind.RENEWS)]
-    writes = sorted([*writes, *(time for period in renewals for time in (period.start, period.end))])
+    writes = Writes(own, renewals)
 
     periods = [*alarms.find_alarms(logs, writes, end)]
     found = []
     elections = []
     for store in stores:
         # With several stores, a write tells nothing about one of them.
-        own_writes = [] if store.name else writes
+        own_writes = [] if store.name else writes.list_times(store.end)
         periods += _follow_store(store, own_writes)
         if election := quorum.find_unfinished_election(store, own_writes, end):
             elections.append(election)
@@ -66,7 +65,7 @@ def build_state(
             periods.append(mismatch)
 
     repairs_of_etcd = _list_repairs(periods)
-    periods += servers.follow_servers(components, of_starts, writes, repairs_of_etcd, end)
+    periods += servers.follow_servers(components, of_starts, writes.list_times(), repairs_of_etcd, end)
     has_control_plane = bool(periods)
     for period in holders.follow_candidates(components, of_starts, audited, _list_repairs(periods), end):
         # A bundle also has the logs of operators. Their failure is named, but is no outage of the control plane.

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from operator import attrgetter
 
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import COLLECTION_S
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.views import View, follow_member
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import KUBERNETES
@@ -164,11 +165,18 @@ def _group_members(members: Sequence[Member]) -> list[list[Member]]:
         connected.append((keys, group))
     groups = [group for _, group in connected if _is_identified(group)]
     for group in [group for _, group in connected if group not in groups]:
-        if fitting := next((other for other in groups if _get_logger(other) == _get_logger(group)), None):
+        if fitting := next((other for other in groups if _may_join(group, other)), None):
             fitting += group
         else:
             groups.append(group)
     return groups
+
+
+def _may_join(strangers: list[Member], group: list[Member]) -> bool:
+    """Whether members of an unknown cluster fit a group. Ids that appear only long after its logs end may be of any other."""
+    end = max(member.lines[-1].last_time for member in group)
+    is_late = all(member.ids and member.lines[0].time > end + COLLECTION_S for member in strangers)
+    return _get_logger(strangers) == _get_logger(group) and not is_late
 
 
 def _drop_fragments(group: list[Member]) -> list[Member]:
