@@ -24,7 +24,7 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import select_examples
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, select_examples
 from kubeproof.conformance.run.settings.names import join_names, require_known
 from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
@@ -100,7 +100,8 @@ def add_explanations(
         writes = explain_writes(calls, settings, jobs=jobs, check=limits.check, progress=show_count)
     _require_known(custom, writes)
     deviations = sorted(_allow_for_clocks(writes.deviations, checker.history.clocks.shown_s), key=_rank)
-    listed = [_list_write(deviation, files) for deviation in _fold_unread(deviations)[:LISTED]]
+    folded = _fold_unread(deviations)
+    listed = [_list_write(deviation, files) for deviation in folded[:LISTED]]
     details = result.details | CheckDetails(writes=_count_writes(writes), unexplained_writes=listed)
     needs_snapshot = writes.lacks_start and not settings.lack and not (baseline and baseline.has_dumps)
     if needs_snapshot and any(write.gap and write.has_body for write in deviations):
@@ -109,12 +110,16 @@ def add_explanations(
     account.extend(result.account)
     account.used |= {CACHE_LAG, *map(name_controller, _list_writers(writes))}
     account.gaps += [cite_invalid(EXPLAINED.id, *invalid, files) for invalid in sorted(writes.invalid.items())[:PRINTED]]
-    if proven := [_build_violation(deviation, files, settings.edges) for deviation in deviations if not deviation.gap]:
+    proven = [_build_violation(deviation, files, settings.edges) for deviation in deviations if not deviation.gap]
+    doubts = _describe_doubts(folded, files, settings.edges)
+    if not is_accepting():  # The gravest write then stands for all.
+        doubts = islice(doubts, 0 if proven else 1)
+    gaps = [*doubts]
+    account.gaps[:0] = gaps
+    if proven:
         account.findings += select_examples(proven, KEPT)
-    elif listed and listed[0].status != Status.UNDECIDED:
-        doubt = _cite_doubt(listed[0], files)
-        remarks.insert(0, doubt)
-        account.gaps.insert(0, Gap(GapKind.UNSETTLED, doubt, (EXPLAINED.id,)))
+    elif gaps:
+        remarks.insert(0, gaps[0].reason)
     elif any(status is Status.EXPLAINED for _, status in writes.counts):
         account.checked.append(EXPLAINED.id)
     else:
@@ -126,6 +131,17 @@ def add_explanations(
     if not proven and not result.violations:
         remarks += _name_deletions(undecided, files)
     return result._replace(account=account, details=details, remarks=remarks)
+
+
+def _describe_doubts(deviations: Iterable[Deviation], files: Sources, edges: Edges) -> Iterator[Gap]:
+    """Yield a gap for the first write of each kind that seems wrong. It has the key that its violation would have."""
+    keys = set()
+    for write in deviations:
+        if write.gap and write.status is not Status.UNDECIDED:
+            key = make_key(_build_violation(write, files, edges))
+            if key not in keys:
+                keys.add(key)
+                yield Gap(GapKind.UNSETTLED, _cite_doubt(_list_write(write, files), files), (EXPLAINED.id,), key=key)
 
 
 def _allow_for_clocks(deviations: Iterable[Deviation], skew_s: float) -> Iterable[Deviation]:

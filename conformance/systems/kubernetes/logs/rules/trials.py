@@ -105,7 +105,12 @@ def _name_cause(trial: Trial) -> str:
     """Return what tells a failure from others in a file of accepted differences."""
     if trial.code < 300 and trial.verb != "watch" and trial.required.version:
         return "new version without a change"
-    return f"{trial.verb} gets {trial.code}"
+    return name_status(trial.verb, trial.code)
+
+
+def name_status(verb: str, code: int) -> str:
+    """Return the words for a wrong status in a key of `--accepted`."""
+    return f"{verb} gets {code}"
 
 
 def _find_problem(trial: Trial) -> str:

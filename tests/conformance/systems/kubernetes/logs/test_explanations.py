@@ -109,6 +109,19 @@ def test_an_accepted_write_hides_none_that_differs_otherwise(check, monkeypatch)
     assert [violation.evidence[0].line for violation in result.details.violations if violation.property == ID] == [line]
 
 
+def test_an_accepted_write_hides_no_doubt_about_another(check):
+    events = record()
+    select(events, "create", "pods")[0]["requestObject"]["spec"]["hostname"] = "other"
+    with accept_keys(()) as first:
+        check(events)
+    for side in ("requestObject", "responseObject"):
+        select(events, "create", "pods")[-1][side]["metadata"]["annotations"] = {"a": "b"}
+    with accept_keys([*first.found]) as second:
+        assert check(events).verdict is Verdict.UNKNOWN
+    with accept_keys([*second.found]):
+        assert check(events).verdict is Verdict.HOLDS
+
+
 def test_each_write_is_counted_once_for_its_controller(check):
     events = record()
     result = check(events + events[-3:])

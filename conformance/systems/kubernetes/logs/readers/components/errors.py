@@ -92,19 +92,21 @@ KNOWN_ERRORS = (
 _FIELD = re.compile(r'\berr(?:or)?=(?:"(?P<quoted>(?:[^"\\]|\\.){1,2000})|(?P<bare>.{1,2000}))')
 _AFTER_COLON = re.compile(r"(?:, will retry in \S{1,16})?(?:,? err(?:or)?)?: (?P<bare>.{1,2000})")
 _NEXT_FIELD = re.compile(r" [\w@.-]{1,64}=")
-_OF_THE_API = re.compile(
-    r'(?:Get|Put|Post|Patch|Delete) \\*"?https?://[^/\s]{1,255}/'
-    r'(?:api/v1|apis?[\\"]|apis/(?:apps|batch|[\w.]{1,64}\.k8s\.io)/|\w{1,8}\?timeout=)'
-    r"|ailed to list \*v1\.(?:Pod|Node|Service): |is forbidden: User |(?:: |err=\")Unauthorized\b"
-    r"|dial tcp \S{1,255}:(?:6443|6444|9345|2379):"
+# Each expression starts with a literal, which makes the search fast.
+_OF_THE_API = (
+    re.compile(r'://[^/\s]{1,255}/(?:api/v1|apis?[\\"]|apis/(?:apps|batch|[\w.]{1,64}\.k8s\.io)/|\w{1,8}\?timeout=)'),
+    re.compile(r"ailed to list \*v1\.(?:Pod|Node|Service): "),
+    re.compile(r"is forbidden: User "),
+    re.compile(r'Unauthorized\b(?:(?<=: Unauthorized)|(?<="Unauthorized))'),
+    re.compile(r"dial tcp \S{1,255}:(?:6443|6444|9345|2379):"),
 )
 """A request to the API, its rejection of an identity, or the ports of the API, of the supervisor of k3s and RKE2, and of etcd."""
-_OF_SOMETHING_ELSE = re.compile(
-    r"webhook|[Pp]robe|[Ii]mage|metrics|PartialObjectMetadata|failing or missing response|no relationship found"
-    r"|createTransport|Unable to authenticate|cancell?ed(?! while| \(Client)|resource version"
-)
-"""Such an error concerns an extension, a container, one object, one member of etcd, or another client."""
-_URL_PATH = re.compile(r"(?<=/api)\S+")
+_OF_EXTENSIONS = ("webhook", "metrics", "partialobjectmetadata", "failing or missing response")
+_OF_CONTAINERS = ("probe", "image", "no relationship found")
+_OF_OTHERS = ("createtransport", "unable to authenticate")
+"""One member of etcd, or a client of the server that logs the error."""
+_ROUTINE = ("context canceled", "was canceled", "resource version")
+_URL_PATH = re.compile(r"/api\S+")
 _REJECTED_FLAG = re.compile(rf'{REJECTED_VALUE.pattern}.{{1,2000}}?" for (?:\\*+"|flag )-')
 
 
@@ -124,7 +126,10 @@ def rate_error(error: str) -> Depth:
 
 def is_about_the_api(line: str) -> bool:
     """Whether an error says that its process cannot use the API or etcd. Components log many errors of other requests."""
-    return bool(_OF_THE_API.search(line)) and not _OF_SOMETHING_ELSE.search(_URL_PATH.sub("", line))
+    if not any(expression.search(line) for expression in _OF_THE_API):
+        return False
+    words = _URL_PATH.sub("", line).lower()
+    return not any(map(words.__contains__, (*_OF_EXTENSIONS, *_OF_CONTAINERS, *_OF_OTHERS, *_ROUTINE)))
 
 
 def is_access_error(error: str) -> bool:
