@@ -2,7 +2,7 @@
 
 An excuse covers one value in one field of one object, after one step of one case. So it hides nothing else in that case, and
 nothing in a case that agreed when the excuse was made. Only a value that is another in each run, such as a random one, is
-excused whatever it is.
+excused whatever it is. So is a confidential one by a key, which must not tell what it is.
 """
 
 import re
@@ -75,7 +75,7 @@ class Examination(NamedTuple):
 
     def _list_keys(self, difference: Difference) -> Iterator[str]:
         start = _begin_key(self.runs.case, difference)
-        yield start + difference.fingerprint
+        yield start + difference.conceal().fingerprint
         if difference.has_value:
             yield start + ANY_VALUE
 

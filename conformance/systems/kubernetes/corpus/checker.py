@@ -8,7 +8,6 @@ from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.corpus.case import Case, Recording
 from kubeproof.conformance.systems.kubernetes.corpus.comparing import Difference, compare_with_reference
 from kubeproof.conformance.systems.kubernetes.corpus.wording import describe_case
-from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both, split_path
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.recorded_responses.comparing import Agreement, ComparingChecker, Mismatch
 from kubeproof.impl.release import Release
@@ -20,13 +19,11 @@ class CaseMismatch(Mismatch):
     """A difference of a case, with the steps that lead to it."""
 
     def __init__(self, line: int, case: Case, difference: Difference) -> None:
-        step, subject, field, *values = difference
-        kind, _, name = subject.partition("/")
-        if name and not field:
+        step, subject, field, *values = difference.conceal()
+        if "/" in subject and not field:
             expected, seen = (MISSING if value is None else Described("this object") for value in values)
         else:
-            concealed = conceal_both(difference.expected, difference.seen, split_path(field), kind) if name else values
-            expected, seen = (MISSING if value is None else value for value in concealed)
+            expected, seen = (MISSING if value is None else value for value in values)
         place = CheckDetails(case=case.name, step=step, field=difference.place)
         super().__init__(SAME_OUTCOMES, line, (f"case {case.name}", f"step {step}", difference.target), place, expected, seen)
         self._case = Case(case.name, case.family, case.steps[: step + 1])

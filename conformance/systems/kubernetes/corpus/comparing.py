@@ -12,6 +12,7 @@ from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.systems.kubernetes.corpus.case import COLD_STEPS, Case, Object, Observation, Recording, Refuse
 from kubeproof.conformance.systems.kubernetes.corpus.normal_form import encode
 from kubeproof.conformance.systems.kubernetes.corpus.reference import Chance, TooManyWrites, play
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_both, split_path
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Described
 from kubeproof.impl.client.process import Unrest
 from kubeproof.impl.release import Release
@@ -70,9 +71,17 @@ class Difference(NamedTuple):
         """Whether it is a value in a field of an object, and not an object, an Event, a count or a time."""
         return "/" in self.subject and bool(self.field) and self.seen is not None
 
+    def conceal(self) -> Difference:
+        """Return it without confidential values. An output may not even have their digests, which betray a short password."""
+        kind, _, name = self.subject.partition("/")
+        if not name:
+            return self
+        expected, seen = conceal_both(self.expected, self.seen, split_path(self.field), kind)
+        return self._replace(expected=expected, seen=seen)
+
 
 def _abbreviate(value: Any) -> str:
-    """Return a description, a number or a Boolean as it is. Other values may be long or confidential, and get a digest."""
+    """Return a description, a number or a Boolean as it is. Other values may be long, and get a digest."""
     if value is None:
         return "nothing"
     if isinstance(value, Described):

@@ -336,11 +336,29 @@ def test_a_failed_case_has_a_report(conform, tmp_path):
         ("Pod", LAST_WRITE, 9.0, 1.2, "early"),
         ("Event", "Pod Warning Preempted", None, Described("one"), "surplus"),
         ("Job/a", "spec.suspend", None, True, "true for nothing"),
-        ("Secret/a", "data.key", None, "abc", "6cc43f85 for nothing"),
+        ("Pod/a", "spec.hostname", None, "abc", "6cc43f85 for nothing"),
     ],
 )
 def test_a_variant_has_no_time_and_no_text(subject, field, expected, seen, variant):
     assert Difference(0, subject, field, expected, seen).variant == variant
+
+
+@pytest.mark.parametrize(
+    ("subject", "field", "wrap", "is_hidden"),
+    [
+        ("Secret/a", "data.key", str, True),
+        ("Secret/a", "data", lambda text: {"key": text}, True),
+        ("Secret/a", "", lambda text: {"kind": "Secret", "data": {"key": text}}, True),
+        ("Pod/a", "spec.containers[0].env[1].value", str, True),
+        ("Pod/a", "metadata.annotations.example.com/copy", str, True),
+        ("Pod/a", "spec.hostname", str, False),
+    ],
+)
+def test_a_key_depends_on_no_confidential_value(subject, field, wrap, is_hidden):
+    examination = result.Examination(result.Runs(CASES[0]), result.Runs(CASES[0]), ())
+    one, other = (Difference(0, subject, field, None, wrap(text)) for text in ("hunter2", "swordfish"))
+    assert (examination.choose_key(one) == examination.choose_key(other)) is is_hidden
+    assert one.fingerprint != other.fingerprint  # A baseline still tells them apart.
 
 
 def test_an_accepted_event_hides_no_other(conform):
