@@ -6,12 +6,12 @@ dead. What it has started in the background, such as a restarted server, keeps r
 
 import re
 import subprocess
-import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 
 from kubeproof.conformance.run.process.children import start_command
 from kubeproof.conformance.run.process.interruption import defer_signals
+from kubeproof.conformance.run.process.program_output import ProgramLog
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.text.credentials import conceal_output
@@ -48,10 +48,12 @@ def run_fault_command(
     After an error or an interruption, `stop_load` is called at once, and then the command gets `limit_s` to end.
     """
     words = ["/bin/sh", "-c", f"trap '' INT HUP; {command}"]  # A terminal sends Ctrl-C and its hangup to the command, too.
-    with tempfile.TemporaryFile() as log, ExitStack() as stack:
+    log = ProgramLog()
+    with ExitStack() as stack:
+        stack.callback(log.abandon)
         try:
-            with defer_signals():  # The fault may have begun before Popen returns.
-                starting = start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            with defer_signals(), log.open_pipe() as pipe:  # The fault may have begun before Popen returns.
+                starting = start_command(words, leaves_children=True, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe)
                 shell = stack.enter_context(starting)
                 stack.callback(_await_end, shell, limit_s)
             yield shell
@@ -59,8 +61,7 @@ def run_fault_command(
             stop_load()
             raise
         if shell.returncode:
-            log.seek(0)
-            last = conceal_output(log.read().decode(errors="replace")).strip().rpartition("\n")[2] or "it has printed nothing"
+            last = conceal_output(log.read_latest()).strip().rpartition("\n")[2] or "it has printed nothing"
             raise InvalidInput(option, None, f"{name}: expected exit code 0, got {shell.returncode}: {shortened(last)}")
 
 

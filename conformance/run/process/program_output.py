@@ -20,6 +20,8 @@ from kubeproof.conformance.run.process.orphans import signal_group
 BYTES_MAX = 8 << 20
 _PIPE_BYTES_MAX = 1 << 20
 _FILLER = b"\0"
+_DISCARD = "/bin/sh", "-c", "exec 3<&0; cat <&3 &"
+"""A shell would give a background job an empty input, unless it comes from another descriptor."""
 
 
 def read_answer(command: Sequence[str], environment: Mapping[str, str], limit_s: float) -> bytes:
@@ -57,6 +59,7 @@ class ProgramLog:
         self._dropped = 0
         self._latest_start = 0
         self._pipe: int | None = None
+        self._is_abandoned = False
         self._lock = Lock()
 
     @contextmanager
@@ -89,7 +92,10 @@ class ProgramLog:
 
     @contextmanager
     def block(self) -> Iterator[None]:
-        """Keep the pipe full, so that each thread of the process stops when it logs. This needs Linux."""
+        """Keep the pipe full, so that each thread of the process stops when it logs. This needs Linux.
+
+        Readers wait for the end of the block, so it must neither read the log nor wait for a thread that does.
+        """
         with self._lock:
             if self._pipe is not None:
                 # Our own opening of the pipe can be nonblocking, while that of the process blocks.
@@ -97,6 +103,17 @@ class ProgramLog:
                     while pipe.write(_FILLER * select.PIPE_BUF) or pipe.write(_FILLER):
                         pass
             yield
+
+    def abandon(self) -> None:
+        """Let the processes that still have the pipe outlive us. `cat` discards their output, or else SIGPIPE would end them."""
+        with defer_signals(), self._lock:
+            self._catch_up()
+            if self._pipe is not None and not self._drain(self._pipe):
+                os.set_blocking(self._pipe, True)
+                null = subprocess.DEVNULL
+                subprocess.call(_DISCARD, stdin=self._pipe, stdout=null, stderr=null, cwd="/", start_new_session=True)
+            self._pipe = None
+            self._is_abandoned = True
 
     def _catch_up(self) -> None:
         if self._pipe is not None:
@@ -107,7 +124,7 @@ class ProgramLog:
         poll.register(pipe, select.POLLIN)
         while poll.poll():
             with self._lock:
-                if self._drain(pipe):
+                if self._is_abandoned or self._drain(pipe):
                     if self._pipe == pipe:
                         self._pipe = None
                     os.close(pipe)

@@ -8,7 +8,9 @@ import pytest
 
 from kubeproof.conformance.conform.versions import read_minor
 from kubeproof.conformance.run.process import program_output
+from kubeproof.conformance.run.process.fault_commands import run_fault_command
 from kubeproof.conformance.run.process.program_output import ProgramLog, read_answer
+from kubeproof.conformance.run.results.result import InvalidInput
 from tests.timing import TIMEOUT_S, wait_until
 
 control_plane = pytest.importorskip("kubeproof.conformance.conform.real_replay.control_plane", exc_type=ImportError)
@@ -43,6 +45,21 @@ def test_offsets_stay_valid_when_the_start_of_a_log_is_dropped():
         os.write(pipe, b"end")
     assert log.read(offset) == b"end"
     assert len(log.read()) == BOUND
+
+
+def test_a_fault_that_floods_fills_no_file_and_keeps_its_last_words():
+    command = "yes | head -c 500000; [ -p /dev/stdout ] && echo giving up; exit 3"
+    with pytest.raises(InvalidInput, match="got 3: giving up"), run_fault_command("flood", command, TIMEOUT_S) as shell:
+        shell.wait(TIMEOUT_S)
+
+
+def test_a_server_that_a_fault_has_restarted_can_go_on_printing(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    os.mkfifo("go")
+    with run_fault_command("restart", "{ cat go; yes | head -c 500000 && touch printed; } &", TIMEOUT_S) as shell:
+        shell.wait(TIMEOUT_S)
+    (tmp_path / "go").write_text("")
+    wait_until((tmp_path / "printed").exists)
 
 
 def test_a_component_that_floods_fills_no_file_and_keeps_its_last_words():
