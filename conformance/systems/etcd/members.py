@@ -101,6 +101,8 @@ def compare_members(path: str, blocks: Iterator[bytes]) -> CheckedTrace:
     names = dict.fromkeys(member for guarantee, member in uncompared if guarantee in account.checked)
     remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
     account.outside = {name: lacking for name, lacking in LACKING.items() if name not in account.checked}
+    for guarantee, member in uncompared:  # A comparison of its revision says nothing about its hash.
+        account.outside.setdefault(guarantee, shortened(f"{member} was not compared with another member"))
     return CheckedTrace(len(observations), account, remarks=[remark])
 
 

@@ -59,6 +59,10 @@ SHAPES: dict[str, Callable[[list[Item]], str]] = {
             [status(1, 9, 5), status(2, 9, 5), hashed(1, 5, 7), hashed(2, 5, 8)],
             {"same_revision": "holds", "same_hash": "violated"},
         ),
+        (
+            [*(status(member, 9, 5, cluster=1) for member in (1, 2, 3)), hashed(1, 5, 7), hashed(2, 5, 7), hashed(3, 6, 8)],
+            {"same_revision": "holds"},
+        ),
     ],
 )
 def test_members(tmp_path: Path, shape: str, items: list[Item], properties: dict[str, str]) -> None:
