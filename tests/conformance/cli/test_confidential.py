@@ -185,8 +185,9 @@ def test_custom_resources_have_other_forms(spec):
     assert {name: concealed[name] for name in kept} == kept
 
 
-def test_the_checksum_of_a_secret_is_hidden_unless_an_invariant_reads_it():
-    annotations = {"checksum/secret": "c0ffee12" * 8, "team": "payments"}
+@pytest.mark.parametrize(("name", "checksum"), [("rollout", "c0ffee12" * 8), ("checksum/secret", "c0ffee12")])
+def test_the_checksum_of_a_secret_is_hidden_unless_an_invariant_reads_it(name, checksum):
+    annotations = {name: checksum, "team": "payments"}
     shown = Concealer(shows_annotations=True).conceal({"annotations": annotations})
-    assert shown == {"annotations": annotations | {"checksum/secret": "<hidden 1>"}}
+    assert shown == {"annotations": annotations | {name: "<hidden 1>"}}
     assert Concealer(lambda _: True, shows_annotations=True).conceal({"annotations": annotations}) == {"annotations": annotations}

@@ -26,8 +26,10 @@ COPY = re.compile(r"last-applied|last-handled|/original$|/applied$|/change-cause
 OpenShift a token."""
 KNOWN_ANNOTATION = re.compile(r"(?:^|\.)(?:(?:kubernetes|k8s|kubeproof|argoproj|fluxcd)\.io|helm\.sh)/")
 """These have a documented meaning. Any other annotation may have a copy of a confidential value."""
-DIGEST = re.compile(r"(?:sha\d+[:-])?[0-9a-f]{32,}")
+DIGEST = re.compile(r"(?:sha\d+[:-])?[0-9a-f]{32,}", re.IGNORECASE)
 """Charts annotate pods with the checksum of a Secret, from which a short password can be guessed."""
+DIGEST_NAME = re.compile(r"checksum", re.IGNORECASE)
+"""Only its name tells a truncated checksum from other texts."""
 PROSE = frozenset({"message", "note", "warnings"})
 """The fields with free text."""
 BODIES = frozenset({"requestObject", "responseObject", "object", "oldObject", "items"})
@@ -156,7 +158,7 @@ class Concealer:
             return text
         if is_custom_annotation and not self._shows_annotations:
             return self.hide(text)
-        if is_custom_annotation and DIGEST.fullmatch(text) and not self._is_needed(keys[-2:]):
+        if is_custom_annotation and (DIGEST.fullmatch(text) or DIGEST_NAME.search(last)) and not self._is_needed(keys[-2:]):
             return self.hide(text)
         is_message = not keys or last in PROSE
         concealed = conceal_rejection(text) if is_message else text
