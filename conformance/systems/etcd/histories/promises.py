@@ -50,13 +50,14 @@ def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
     """A serializable read returns a state of the store: that of the requested revision, or else of the one in its response."""
     for operation in recording.stale_reads:
         revision = operation.answer.revision
-        for wanted, result in operation.iter_reads():
-            yield from _check_read(operation, wanted, result, known.timeline)
+        of_reads = [broken for read in operation.iter_reads() for broken in _check_read(operation, *read, known.timeline)]
+        yield from of_reads
         if operation.request.txn and revision <= known.timeline.last and known.timeline.is_certain(revision):
             try:  # This checks the conditions of the transaction.
                 Store(revision, known.timeline.get_range("", ALL, revision)).compute_changes(operation.request, operation.answer)
             except WrongResponse as wrong:
-                yield Broken(operation, f"at revision {revision}, {wrong}", wrong.kind)
+                if wrong.kind == OTHER_STATE or not of_reads:  # A wrong count may only follow from another state.
+                    yield Broken(operation, f"at revision {revision}, {wrong}", wrong.kind)
 
 
 def _check_read(operation: Operation, wanted: Range, result: Result, timeline: Timeline) -> Iterator[Broken]:

@@ -97,6 +97,12 @@ def test_a_response_is_compared_beyond_an_accepted_field(tmp_path: Path, known: 
     assert judge_with(tmp_path / "run", list_keys(tmp_path / "run", known), both) is Verdict.VIOLATED
 
 
+def test_another_state_in_a_transaction_needs_no_key_for_its_count(tmp_path: Path) -> None:
+    txn = {"success": [{"request_range": {"key": "a", "serializable": True}}]}
+    events = call(9, "Txn", txn, resp=resp(2, succeeded=True, responses=[{"response_range": resp(2)}]))
+    assert list_keys(tmp_path / "run", events) == {"serializable_stale: other_state transaction"}
+
+
 @pytest.mark.parametrize(
     ("wide", "events"), [("lease_kept: any", expiry(5_000)), ("watch_reliable: fields of a put", deliver_other(lease=7))]
 )
