@@ -61,13 +61,14 @@ class _AcceptedFile:
         self._absent: dict[str, list[str]] = {}
         if not updates or Path(path).exists():
             self._reasons, self._absent = _read_file(path)
+        self._known_absent = {name for names in self._absent.values() for name in names}
         self._found: dict[str, str] = {}
         self._tested: set[str] = set()
         self._too_wide: dict[str, list[str]] = {}
         self._results: list[Result] = []
 
     def judge(self, check: CheckInput, subject: str, limits: Limits) -> Result:
-        with accept_keys(self._reasons) as acceptance:
+        with accept_keys(self._reasons, self._known_absent) as acceptance:
             result = check(subject, limits)
         if result.verdict is Verdict.INVALID:
             return result
@@ -92,9 +93,8 @@ class _AcceptedFile:
 
     def _require_features(self, result: Result) -> Result:
         """Return the result with a gap for the features that have become absent. They are not wrong, but no longer checked."""
-        known = {name for names in self._absent.values() for name in names}
         absent = [name for key, names in _list_absent([result]).items() if key in self._absent for name in names]
-        lost = [name for name in absent if name not in known]
+        lost = [name for name in absent if name not in self._known_absent]
         if not lost:
             return result
         reason = f"no longer served: {join_names(lost)}; if that is intended, --update-accepted notes it in {self._path}"
@@ -127,7 +127,7 @@ def _list_absent(results: Sequence[Result]) -> dict[str, list[str]]:
 
 
 def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
-    """Return the text of each key, and the lists of absent features. Without a list, any feature may be absent."""
+    """Return the text of each key, and the lists of absent features. Without a list, no feature counts as lost."""
     if not Path(path).is_file():
         raise InvalidInput(path, None, "expected a file of accepted differences, found none: --update-accepted writes it")
     try:

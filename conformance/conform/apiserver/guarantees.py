@@ -20,7 +20,7 @@ from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.features import Feature, Support, merge_features
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
-from kubeproof.conformance.run.settings.acceptance import omit_accepted
+from kubeproof.conformance.run.settings.acceptance import IS_ACCEPTED, omit_accepted, read_property
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SPARES_OLD_ETCD, SUCCEEDS, Property
 from kubeproof.conformance.systems.kubernetes.logs.readers.trials import STORE
 from kubeproof.conformance.systems.kubernetes.logs.rules.trials import BLAMELESS, rank_finding
@@ -55,11 +55,19 @@ class Assessment:
     findings: list[JournalFinding] = field(default_factory=list)
     comparisons: Counter[str] = field(default_factory=Counter)
     gaps: list[Gap] = field(default_factory=list)
+    unchecked: list[Gap] = field(default_factory=list)
+    """A gap for each guarantee and resource whose Run lacks what that guarantee needs."""
     outside: dict[str, str] = field(default_factory=dict)
 
     def make_account(self, forbidden: Collection[str]) -> Account:
         """Return the account, in which the hazards that are `forbidden` excuse nothing."""
         account = Account(gaps=[*self.gaps], outside={**self.outside})
+        for finding in self.findings:
+            is_forbidden = finding.excuse is not None and finding.excuse.id in forbidden
+            account.findings.append(finding._replace(excuse=None) if is_forbidden else finding)
+        # A mistake can keep its own guarantee from being checked on another resource. Nothing else may go unchecked.
+        violated = {finding.property for finding in account.findings if not finding.excuse}
+        account.gaps += [gap if read_property(gap.key) in violated else gap._replace(key="") for gap in self.unchecked]
         for guarantee in self.guarantees:
             if self.comparisons[guarantee.id]:
                 account.checked.append(guarantee.id)
@@ -67,9 +75,6 @@ class Assessment:
                 account.gaps.append(
                     Gap(GapKind.FAILED_WORK, f"nothing was compared, since it needs {guarantee.needs}", (guarantee.id,))
                 )
-        for finding in self.findings:
-            is_forbidden = finding.excuse is not None and finding.excuse.id in forbidden
-            account.findings.append(finding._replace(excuse=None) if is_forbidden else finding)
         omit_accepted(account)
         return account
 
@@ -83,7 +88,7 @@ class Assessment:
     def _describe(self, id_: str, decision: Decision) -> tuple[str, str]:
         if id_ not in decision.properties and id_ in self.outside:
             return Support.ABSENT.value, self.outside[id_]
-        if id_ not in decision.properties and any(each.property == id_ and not each.excuse for each in self.findings):
+        if id_ not in decision.properties and decision.not_judged.get(id_) == IS_ACCEPTED:
             return ACCEPTED, decision.not_judged[id_]
         if id_ not in decision.properties:
             ids = {finding.excuse.id for finding in self.findings if finding.property == id_ and finding.excuse}
@@ -155,10 +160,11 @@ def _add_rules(
             continue
         assessment.comparisons[id_] += count
         reasons = [gap.reason for gap in checked.account.gaps if gap.properties is None or id_ in gap.properties]
+        assessment.gaps += [Gap(GapKind.UNSETTLED, f"{resource}: {reason}", (id_,)) for reason in reasons]
         # A log may lack what a property needs, but a test must have provided it.
         if id_ not in checked.account.checked:
-            reasons.append(checked.account.outside.get(id_, "it was not checked"))
-        assessment.gaps += [Gap(GapKind.UNSETTLED, f"{resource}: {reason}", (id_,)) for reason in reasons]
+            reason = f"{resource}: {checked.account.outside.get(id_, 'it was not checked')}"
+            assessment.unchecked.append(Gap(GapKind.UNSETTLED, reason, (id_,), key=f"{id_}: {resource} cannot be checked"))
 
 
 def _list_blameless_failures(entries: Sequence[Entry]) -> Iterator[Gap]:

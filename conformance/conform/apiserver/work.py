@@ -23,6 +23,7 @@ from kubeproof.conformance.conform.apiserver.journal import Journal
 from kubeproof.conformance.conform.apiserver.watches import Watch
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import OF_API_SERVERS, SUCCEEDS
+from kubeproof.conformance.systems.kubernetes.logs.rules.trials import BLAMELESS, name_status
 
 ATTEMPTS = 3
 """An error is a violation only if it comes so often."""
@@ -105,8 +106,12 @@ class Tally:
             return
         form = f"concurrent {request.verb}"
         reason = f"{form} ({entry.resource}): {entry.server} responds with {response.describe()}"
-        self.gaps.append(Gap(GapKind.UNSETTLED, reason, (SUCCEEDS.id,)))
-        if any(text in str(response.body.get("message")) for text in OVERLOAD):
+        is_overload = any(text in str(response.body.get("message")) for text in OVERLOAD)
+        doubt = Gap(GapKind.UNSETTLED, reason, (SUCCEEDS.id,))
+        if not (is_overload or response.code in (0, *BLAMELESS)):  # It has the key of the violation that it may become.
+            doubt = doubt._replace(key=f"{SUCCEEDS.id}: {entry.resource} {name_status(request.verb, response.code)}")
+        self.gaps.append(doubt)
+        if is_overload:
             return
         with self._lock:
             key = entry.server, entry.resource, response.code

@@ -9,11 +9,11 @@ from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.features import Feature, Support
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, note_tested, read_property
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_declared_absent, note_tested, read_property
 
 
 def account_for_plans(agenda: Agenda, played: Sequence[Played], skipped: Mapping[str, str]) -> Account:
-    """Return the account of the plans. What the cluster lacks excuses only one that the user has not named."""
+    """Return the account of the plans. What the cluster lacks excuses only one that has not begun, and that is not named."""
     account = Account()
     named = () if agenda.is_default else {case.name for case in agenda.cases}
     for name in dict.fromkeys([*(case.name for case in (*agenda.cases, *(run.case for run in played))), *skipped]):
@@ -29,7 +29,7 @@ def account_for_plans(agenda: Agenda, played: Sequence[Played], skipped: Mapping
             account.used.add(subject)
         elif runs and all(run.is_complete for run in runs):
             (account.excused if any(run.account.findings for run in runs) else account.used).add(subject)
-        elif name in skipped and name not in named:
+        elif name in skipped and not runs and name not in named:
             account.excused.add(subject)
     note_tested(lambda key: any(_would_show(run, key) for run in played))
     return account
@@ -57,7 +57,9 @@ def account_for_components(
         name = feature.name
         if name in silent:
             problem = f"{name} did not react to the test"
-            fix = "look at its logs or raise --patience; if it is not meant to run, give --accepted FILE --update-accepted"
+            fix = (
+                "look at its logs or raise --patience; if it is not meant to run, list it with --accepted FILE --update-accepted"
+            )
         else:
             plans = sorted({case.name for case in cases if name in case.features and case.name in skipped})
             reason = f"the plan {plans[0]} needs {skipped[plans[0]]}" if plans else feature.detail
@@ -67,6 +69,6 @@ def account_for_components(
         account.demands.append(subject)
         if feature.support in (Support.CONFORMS, Support.DIFFERS):
             account.used.add(subject)
-        elif feature.support is Support.ABSENT and (name not in silent or is_accepting()):
+        elif feature.support is Support.ABSENT and (name not in silent or is_declared_absent(name)):
             account.excused.add(subject)
     return account

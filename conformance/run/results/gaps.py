@@ -66,6 +66,8 @@ class Gap(NamedTuple):
     """The limit that was reached. None stands for any, if the kind is `LIMIT`."""
     doubts: tuple[Doubt, ...] = ()
     """The parts of a reason that is too long for a headline."""
+    key: str = ""
+    """For a doubt, the key by which `--accepted` can cover it. Without one, no accepted difference removes it."""
 
     @property
     def depends_on_runner(self) -> bool:

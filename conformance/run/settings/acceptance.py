@@ -3,19 +3,8 @@
 A difference has a key that stays the same from run to run: its property, and what tells it from that property's other
 violations. commands/accepted.py keeps the keys in a file, and activates them for a job.
 
-Besides the property, a key has these details:
-
-- For responses of an API server: the field or the status, such as `same_answers: nodes get gets 500 for 404`.
-- For responses of etcd: the request and the field.
-- For logs of Kubernetes, `conform apiserver`: the resource. For a lost update also the verb, for metadata the field, for a rule
-  the kind of violation, and for `requests_succeed` the verb and the status.
-- For logs that end in an outage: what has failed, such as `control_plane_recovers: quorum`.
-- For `writes_are_explained` in logs: the controller, the method and the fields.
-- For `conform cluster`, `check --whole-cluster`: the resource, and the kind of violation or the field.
-- For `conform controller-manager`, `conform scheduler`: the plan or the family, the resource, and the kind of violation.
-  For the corpus: the family, the kind, the field and both values, such as `same_outcomes: job Job status.ready 2 for 1`.
-  A key without the values accepts any.
-- For `conform elector`, `conform store`, `explore --node`: the cause, if the property has several.
+Each engine makes its own keys, and its page of the manual describes them. A key says what differs and where: in which test, plan,
+step, request or object. So it covers nothing that has passed. A violation that ends its check has no key.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -26,7 +15,6 @@ from typing import Any
 
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.findings import Finding
-from kubeproof.conformance.run.results.gaps import GapKind
 
 NO_NEW_DIFFERENCE = "no_new_difference"
 """What holds in place of the properties whose violations are accepted."""
@@ -38,6 +26,8 @@ class Acceptance:
     """The keys that the user accepts, and what the work of one job has learned about them."""
 
     keys: Collection[str]
+    absent: Collection[str] = ()
+    """The features that the user has declared as absent."""
     found: dict[str, str] = field(default_factory=dict)
     """The key and a message of each difference that has occurred, whether it is accepted or not."""
     tested: set[str] = field(default_factory=set)
@@ -50,9 +40,9 @@ _ACTIVE: ContextVar[Acceptance | None] = ContextVar("acceptance", default=None)
 
 
 @contextmanager
-def accept_keys(keys: Collection[str]) -> Iterator[Acceptance]:
-    """Accept some differences in a block."""
-    acceptance = Acceptance(keys)
+def accept_keys(keys: Collection[str], absent: Collection[str] = ()) -> Iterator[Acceptance]:
+    """Accept some differences in a block, and the absence of some features."""
+    acceptance = Acceptance(keys, absent)
     token = _ACTIVE.set(acceptance)
     try:
         yield acceptance
@@ -84,6 +74,12 @@ def is_accepting() -> bool:
     return _ACTIVE.get() is not None
 
 
+def is_declared_absent(feature: str) -> bool:
+    """Return whether the user's file lists a feature as absent."""
+    acceptance = _ACTIVE.get()
+    return acceptance is not None and feature in acceptance.absent
+
+
 def get_accepted_keys() -> frozenset[str]:
     """Return the accepted keys, for work in other processes."""
     acceptance = _ACTIVE.get()
@@ -95,11 +91,6 @@ def make_key(finding: Finding[Any, Any], scope: str = "") -> str:
     resource = getattr(finding.objects[0], "resource", "") if finding.objects else ""
     detail = " ".join(f"{scope} {resource} {finding.code} {finding.variant}".split())
     return f"{finding.property}: {detail}" if detail else finding.property
-
-
-def has_key(keys: Collection[str], scope: str, finding: Finding[Any, Any]) -> bool:
-    """Return whether the key of a finding is one of these."""
-    return make_key(finding, scope) in keys
 
 
 def select_examples[FindingT: Finding[Any, Any]](findings: Sequence[FindingT], most: int) -> list[FindingT]:
@@ -133,18 +124,13 @@ def try_accept(finding: Finding[Any, Any], account: Account, key: str) -> bool:
 
 
 def omit_accepted(account: Account, identify: Callable[[Finding[Any, Any]], str | None] = make_key) -> None:
-    """Remove the accepted findings from an account. One for which `identify` has no key cannot be accepted."""
+    """Remove the accepted findings and doubts from an account. A finding for which `identify` has no key cannot be accepted."""
     if not is_accepting():
         return
-    violated = {finding.property for finding in account.findings if not finding.excuse}
     keys = map(identify, account.findings)
     account.findings = [
         finding for finding, key in zip(account.findings, keys, strict=True) if not (key and try_accept(finding, account, key))
     ]
-    # A doubt about a property that is no longer claimed would keep every run `unknown`.
-    accepted = violated - {finding.property for finding in account.findings if not finding.excuse}
     account.gaps = [
-        gap
-        for gap in account.gaps
-        if not (gap.kind is GapKind.UNSETTLED and gap.properties and accepted.issuperset(gap.properties))
+        gap for gap in account.gaps if not (gap.key and try_accept(Finding(read_property(gap.key), gap.reason), account, gap.key))
     ]

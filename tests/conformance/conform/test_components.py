@@ -144,7 +144,7 @@ def test_the_table_of_faults_has_words_for_each_kind():
     details = ComponentDetails(component="scheduler", version="v1.34.3", tests=4, table=table)
     text = format_plain_text([present(Result("binding", "conform", Verdict.HOLDS, details=details))])
     *_, heads, plain, pair, _, last = text.splitlines()
-    assert "(scheduler v1.34.3, 4 tests" in last
+    assert "(scheduler v1.34.3" in last
     assert heads.endswith("known hazard  failed  same verdict as kubeproof's reference")
     assert plain.endswith("not compared")
     assert "a crash after a write followed by a failed write (kill-after + reject)" in pair

@@ -20,9 +20,10 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Evidence
+from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
-from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key
+from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key, reject_wide_key
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part, Splitter
@@ -123,6 +124,15 @@ def _read_part(part: Part, trace: Trace, limits: Limits) -> bool:
     return action is not None
 
 
+def _name_plan(finding: AnyFinding, plan: str, *, is_only: bool) -> AnyFinding:
+    """Return a finding with the key that `conform cluster` has for it. A key without a plan suffices for a Run's only plan."""
+    if finding.excuse or (is_only and make_key(finding) in get_accepted_keys()):
+        return finding
+    tied = tie_to_plan(finding, plan)
+    reject_wide_key(make_key(finding), make_key(tied))
+    return tied
+
+
 def _check_all(
     plans: Mapping[str, Trace], release: Release | None, options: LogOptions, limits: Limits, wait_s: float | None = None
 ) -> CheckedTrace:
@@ -130,8 +140,8 @@ def _check_all(
     traces = plans.values()
     accounts = [check_trace(trace, release, custom=custom, profiles=profiles, limits=limits, wait_s=wait_s) for trace in traces]
     for plan, own in zip(plans, accounts, strict=True):
-        if plan and is_accepting():  # The files that were saved with the Runs of earlier versions name no plans.
-            own.findings = [each if make_key(each) in get_accepted_keys() else tie_to_plan(each, plan) for each in own.findings]
+        if plan and is_accepting():
+            own.findings = [_name_plan(finding, plan, is_only=len(plans) == 1) for finding in own.findings]
     account = join_plans(accounts)
     # In a file, a step is a line, and so is all evidence.
     account.findings = [

@@ -18,6 +18,7 @@ from kubeproof.conformance.conform.apiserver.steps import list_steps
 from kubeproof.conformance.conform.apiserver.watches import Stream
 from kubeproof.conformance.conform.apiserver.work import Tally, Work
 from kubeproof.conformance.run.results import decision
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import StoreTraffic
 
 CONFIG_MAPS = Resource("configmaps", "v1", {"apiVersion": "v1", "kind": "ConfigMap"})
@@ -309,3 +310,23 @@ def test_the_errors_of_one_verb_hide_none_of_another():
         request = Request(verb, ALL)
         tally.check_response(request, Response(500, {}, respond(record, request, 500, {})))
     assert [entry.verb for entry in record.journal.entries if "required" in entry.args] == ["list", "patch"]
+
+
+@pytest.mark.parametrize(
+    ("verb", "code", "message", "verdict"),
+    [
+        ("list", 500, "", "accepted"),
+        ("patch", 500, "", "unknown"),
+        ("list", 429, "", "unknown"),
+        ("list", 500, "etcdserver: request timed out", "unknown"),
+    ],
+)
+def test_accepted_errors_hide_no_doubt_with_another_cause(verb, code, message, verdict):
+    record = Record()
+    respond(record, Request("list", ALL), 500, {}).require("list")
+    tally = Tally(record.journal)
+    request = Request(verb, ALL)
+    tally.check_response(request, Response(code, {"message": message}, respond(record, request, code, {})))
+    record.gaps += tally.gaps
+    with accept_keys(["requests_succeed: configmaps list gets 500"]):
+        assert decide(record)["requests_succeed"] == verdict

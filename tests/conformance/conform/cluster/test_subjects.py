@@ -45,6 +45,12 @@ def test_what_is_absent_excuses_no_named_plan(is_default, unchecked):
     assert list_unchecked(account) == unchecked
 
 
+def test_what_is_absent_excuses_no_plan_that_has_begun():
+    played = [make_played(CORDON), make_played(TAINTS, WRONG, is_complete=False)]
+    with accept_keys([make_key(WRONG)]):
+        assert list_unchecked(account_for_plans(make_agenda(), played, {"taints": "patch Node"})) == ["taints"]
+
+
 def test_a_key_is_tested_only_by_its_own_plan():
     keys = [make_key(tie_to_plan(WRONG, name)) for name in ("cordon", "taints")]
     with accept_keys(keys) as acceptance:
@@ -55,8 +61,9 @@ def test_a_key_is_tested_only_by_its_own_plan():
 def test_a_silent_component_is_absent_only_if_the_user_declares_it():
     rows = [Feature("works", Support.CONFORMS), Feature("unserved", Support.ABSENT), Feature("dead", Support.ABSENT)]
     assert list_unchecked(account_for_components(rows, ["dead"], [], {})) == ["dead"]
-    with accept_keys(()):
-        assert list_unchecked(account_for_components(rows, ["dead"], [], {})) == []
+    for declared, unchecked in ((), ["dead"]), (["other"], ["dead"]), (["dead"], []):
+        with accept_keys((), declared):
+            assert list_unchecked(account_for_components(rows, ["dead"], [], {})) == unchecked
 
 
 def test_the_comparison_of_an_object_goes_on_if_its_first_difference_may_be_accepted():

@@ -86,7 +86,8 @@ def test_a_requested_feature_whose_plans_cannot_start_prevents_a_pass(named, ima
         patch.object(campaign, "play", succeed),
         patch("kubeproof.conformance.conform.components.list_chosen", return_value=["deployment", "daemonset"]),
     ):
-        tested = conform(*named, cluster_nodes=image, accepted="accepted.toml", update_accepted=True)
+        Path("accepted.toml").write_text('absent = ["kube-scheduler"]')
+        tested = conform(*named, cluster_nodes=image, accepted="accepted.toml")
     assert tested.properties[STEPS_ACCEPTED] == "holds"
     assert "daemonset" in tested.skipped_plans
     if lack:

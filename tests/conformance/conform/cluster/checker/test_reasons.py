@@ -420,3 +420,6 @@ def test_a_saved_run_ties_a_key_to_its_plan(tmp_path):
     assert kubeproof.check(run, accepted=accepted, update_accepted=True).verdict == "violated"
     assert kubeproof.check(run, accepted=accepted).verdict == "holds"
     assert kubeproof.check(save_run(tmp_path / "run.ndjson", first=lines, second=lines), accepted=accepted).verdict == "violated"
+    accepted.write_text(accepted.read_text().replace(" in the plan first", ""))
+    assert kubeproof.check(run, accepted=accepted).verdict == "violated"
+    assert kubeproof.check(save_run(run, first=lines), accepted=accepted).verdict == "holds"
