@@ -37,7 +37,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key, note_tested, reject_wide_key, try_accept
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.serve.credentials import generate_certificate
-from kubeproof.conformance.systems.election.trace.checking import LEADS, list_hazardous
+from kubeproof.conformance.systems.election.trace.checking import is_cut_short, list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
 
 KIND = "conform"
@@ -154,8 +154,7 @@ def _account_for_tests(campaign: Campaign) -> Account:
         account.demands.append(subject)
         if any(not finding.excuse and _make_key(finding, trace) not in get_accepted_keys() for finding in own.findings):
             account.used.add(subject)
-        # Nothing can follow if the driver never becomes leader, but any other obstacle leaves a part of the script untested.
-        if own.gaps or (trace.events[-1].args.text and all(finding.property != LEADS for finding in own.findings)):
+        if own.gaps or is_cut_short(trace, own):
             continue
         if not trace.events[-1].args.text:
             whole.add(name)

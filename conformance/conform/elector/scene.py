@@ -7,7 +7,7 @@ from functools import partial
 from kubeproof.conformance.conform.elector.driver import Driver, Launch, Markers
 from kubeproof.conformance.conform.elector.rival import Rival
 from kubeproof.conformance.conform.elector.testbed import Testbed, Unfinished
-from kubeproof.conformance.systems.election.trace.events import Fault
+from kubeproof.conformance.systems.election.trace.events import WITHOUT_FAULT, Fault
 from kubeproof.conformance.systems.election.trace.progress import EXITS_MAX, compute_patience_s
 
 SETTLING_S = 0.2
@@ -51,8 +51,8 @@ class Scene:
         """Wait for a condition until a driver that is not leader violates `a_candidate_leads`. Return whether it holds."""
         return await self.testbed.wait(condition, compute_patience_s(self.timers, self.testbed.duration_ms) + SETTLING_S)
 
-    async def elect(self, driver: Driver) -> None:
-        """Wait until a driver is leader. It is started again when it exits. Raises Unfinished."""
+    async def elect(self, driver: Driver, when: str = "") -> None:
+        """Wait until a driver is leader. It is started again when it exits. Raises Unfinished, whose text ends with `when`."""
         for _ in range(EXITS_MAX + 1):
             if not driver.is_running:
                 await driver.start()
@@ -60,16 +60,16 @@ class Scene:
             if driver.is_running:
                 break
         if not driver.leads:
-            raise Unfinished(f"{driver.name} does not become leader")
+            raise Unfinished(f"{driver.name} does not become leader {when}".strip())
 
     async def lead(self) -> None:
         """Let the first driver become leader, and return between two of its renewals. Raises Unfinished."""
         driver = self.driver
-        await self.elect(driver)
+        await self.elect(driver, WITHOUT_FAULT)
         await asyncio.sleep(self.timers.retry / 2)  # client-go renews a first time immediately.
         if not await self.wait_for_renewal():
             what = "does not renew the lock" if driver.leads else "steps down"
-            raise Unfinished(f"{driver.name} {what} although there is no fault")
+            raise Unfinished(f"{driver.name} {what} {WITHOUT_FAULT}")
         await asyncio.sleep(SETTLING_S)
 
     async def follow(self, skew_s: float = 0, stretch: int = 1) -> None:

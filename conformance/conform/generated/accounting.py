@@ -46,8 +46,8 @@ def account_for_campaign(campaign: GeneratedCampaign) -> Account:
 def account_for_tests(campaign: GeneratedCampaign) -> Account:
     """Return the tests as the subjects of the claim.
 
-    A test with a fault repeats a plan that has passed. So it has an excuse if the component has broken a tie in another way, and
-    never sent the request for the fault, or if the fault has provoked a known bug.
+    A test with a fault repeats a plan that has passed. So it has an excuse if the fault has provoked a known bug. If the
+    component has broken a tie in another way, and never sent the request for the fault, the next test has taken its place.
     """
     account = Account(demands=[Demand(DemandKind.CASE, name) for name in campaign.started])
     for trial in campaign.trials:
@@ -113,3 +113,6 @@ def _list_failed_work(campaign: GeneratedCampaign) -> Iterator[Gap]:
         )
     elif not kinds and any(trial.plan.faults for trial in campaign.trials):
         yield Gap(GapKind.FAILED_WORK, "no test has reached its fault: generate more plans")
+    elif campaign.missing_faults:
+        tests = format_count(campaign.missing_faults, "test")
+        yield Gap(GapKind.FAILED_WORK, f"{tests} reached no fault in {DRAWS} draws: lower --jobs, or raise --patience")

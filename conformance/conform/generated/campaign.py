@@ -24,7 +24,7 @@ from kubeproof.conformance.conform.generated.faults import choose_tests
 from kubeproof.conformance.conform.generated.grammar import Family, load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Runner
-from kubeproof.conformance.conform.generated.trial import Investigator, Suspicion, Trial, measure_processor_s
+from kubeproof.conformance.conform.generated.trial import DRAWS, Investigator, Suspicion, Trial, measure_processor_s
 from kubeproof.conformance.conform.known_flaws.scene import Scene
 from kubeproof.conformance.operators.campaign import TESTS_PER_PROCESSOR_MAX
 from kubeproof.conformance.operators.ledger import NO_FAULT
@@ -85,6 +85,8 @@ class GeneratedCampaign:
         self.unsupported: list[Family] = []
         self.started: list[str] = []
         """The names of the tests so far. A user may ask for millions of plans, and leave the end to a limit."""
+        self.missing_faults = 0
+        """The number of tests whose faults were not reached, nor those of the tests that have replaced them."""
         self.runs = 0
         self.processor_s = 0.0
         self._limits = limits
@@ -98,7 +100,7 @@ class GeneratedCampaign:
         plans = self._prepare_plans()
         self.processor_s += measure_processor_s() - started_s
         self._run_tests(plans)
-        self._run_tests(self._choose_faults())
+        self._run_faults()
         while self._unshrunk:
             self._run_tests(())
 
@@ -147,19 +149,31 @@ class GeneratedCampaign:
         random = Random(f"{self.generation.seed} {number}")
         return GeneratedPlan(number, random.getrandbits(48), family.name, random.choice(family.nodes))
 
-    def _choose_faults(self) -> Iterator[GeneratedPlan]:
-        """Return the tests with faults. If the user selects their kinds, there are as many as plans."""
+    def _run_faults(self) -> None:
+        """Run the tests with faults. A test that does not reach its fault is replaced by the next one."""
+        tests, count = self._choose_faults()
+        for _ in range(DRAWS):
+            start = len(self.trials)
+            self._run_tests(islice(tests, count))
+            count = sum(not trial.is_reached for trial in self.trials[start:])
+            if not count:
+                return
+        self.missing_faults = count
+
+    def _choose_faults(self) -> tuple[Iterator[GeneratedPlan], int]:
+        """Return the possible tests with faults, and how many to run. With `--only`, there are as many as plans."""
         trials = sorted(self.trials, key=lambda trial: trial.plan.number)
         tests = choose_tests([(trial.plan, trial.opportunities) for trial in trials], Random(self.generation.seed))
         if replay := self.options.replay:
             chosen = [test for test in tests if str(test) == replay]
             if ": " in replay and not chosen:
                 raise InvalidInput("--replay", None, f"no such fault applies to this run of the plan: {replay!r}")
-            return iter(chosen)
+            return iter(chosen), len(chosen)
         if only := self.options.only:
-            return islice((test for test in tests if only.search(str(test.faults[0]))), len(trials))
+            return (test for test in tests if only.search(str(test.faults[0]))), len(trials)
         others = (test for test in tests if test.faults[0].kind != "upgrade")
-        return chain(self._choose_upgrades(trials), islice(others, len(trials) // PLANS_PER_FAULT))
+        upgrades = [*self._choose_upgrades(trials)]
+        return chain(upgrades, others), len(upgrades) + len(trials) // PLANS_PER_FAULT
 
     def _choose_upgrades(self, trials: Sequence[Trial]) -> Iterator[GeneratedPlan]:
         """Yield each passed plan with one upgrade. All later steps run, since any may meet what the older version has left."""

@@ -19,7 +19,7 @@ from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, reject_wide_key
 from kubeproof.conformance.systems.election.trace import causes, hazards
 from kubeproof.conformance.systems.election.trace.changes import list_changes, list_releases
-from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, Trace, read_trace
+from kubeproof.conformance.systems.election.trace.events import ADMIN, RIVAL, WITHOUT_FAULT, Trace, read_trace
 from kubeproof.conformance.systems.election.trace.hazards import HAZARDS, Overrun, is_saved_by_pings, measure_overrun
 from kubeproof.conformance.systems.election.trace.progress import (
     EXITS_MAX,
@@ -86,10 +86,16 @@ def _narrow_acceptance(trace: Trace, account: Account) -> None:
         if finding.excuse is None:
             account.findings[index] = finding._replace(variant=f"in the test {trace.options.test}")
             reject_wide_key(make_key(finding), make_key(account.findings[index]))
-    last = trace.events[-1]
-    # Nothing can follow if the driver never becomes leader.
-    if last.action == "end" and last.args.text and all(finding.property != LEADS for finding in account.findings):
+    if is_cut_short(trace, account):
         account.gaps = [*dict.fromkeys([*account.gaps, _report_unfinished(trace)])]
+
+
+def is_cut_short(trace: Trace, account: Account) -> bool:
+    """Whether a part of the test is missing. None is if it has had its fault, and shows that the driver then never leads."""
+    last = trace.events[-1]
+    if last.action != "end" or not last.args.text:
+        return False
+    return last.args.text.endswith(WITHOUT_FAULT) or all(finding.property != LEADS for finding in account.findings)
 
 
 def check_against_specification(_format: str, inputs: Sequence[Recording], limits: Limits, _check_log: CheckLog) -> CheckedTrace:

@@ -44,6 +44,8 @@ RIVAL = "rival"
 ADMIN = "admin"
 """Who prepares and deletes the lock, without being a candidate."""
 HARNESS = "kubeproof"
+WITHOUT_FAULT = "although there is no fault"
+"""The last words of an obstacle that has ended a test before its fault."""
 FIRST_LINE = 2
 """The line of the first event, after the header."""
 SECONDS_MAX = 3600

@@ -13,7 +13,7 @@ from kubeproof.conformance.conform.components import COMPONENTS
 from kubeproof.conformance.conform.flags import explain_by_flags
 from kubeproof.conformance.conform.generated import trial
 from kubeproof.conformance.conform.generated.accounting import account_for_tests
-from kubeproof.conformance.conform.generated.campaign import Generation
+from kubeproof.conformance.conform.generated.campaign import GeneratedCampaign, Generation
 from kubeproof.conformance.conform.generated.faults import Opportunity, choose_tests, list_opportunities
 from kubeproof.conformance.conform.generated.grammar import load_families
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
@@ -218,6 +218,14 @@ def test_a_plan_that_an_accepted_failure_ends_is_drawn_anew():
         assert investigate([(known, True), (known, False)])[1].unmet == ()
         assert investigate([(known, True), ([make_finding("pods")], False)])[0].suspicion.is_confirmed
         assert investigate([(known, True)])[1].unmet != ()
+
+
+@pytest.mark.parametrize(("missed", "runs", "missing"), [((), 2, 0), ({0, 2}, 4, 0), (range(1, 99), 1 + trial.DRAWS, 1)])
+def test_a_test_that_misses_its_fault_is_replaced(missed, runs, missing):
+    campaign = SimpleNamespace(trials=[], missing_faults=0, _choose_faults=lambda: (iter(range(99)), 2))
+    campaign._run_tests = lambda tests: campaign.trials.extend(trial.Trial(test, test not in missed) for test in tests)
+    GeneratedCampaign._run_faults(campaign)
+    assert (len(campaign.trials), campaign.missing_faults) == (runs, missing)
 
 
 def test_the_baseline_excuses_only_the_same_difference():

@@ -9,11 +9,22 @@ from hypothesis import strategies as st
 
 from kubeproof.conformance.check.check import check_file
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.results.decision import decide
+from kubeproof.conformance.run.results.decision import Account, decide
+from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.acceptance import accept_keys
+from kubeproof.conformance.systems.election.trace import checking
 from kubeproof.conformance.systems.election.trace.checking import check_trace
-from kubeproof.conformance.systems.election.trace.events import Arguments, Event, Options, Record, Timers, Trace, write_trace
+from kubeproof.conformance.systems.election.trace.events import (
+    WITHOUT_FAULT,
+    Arguments,
+    Event,
+    Options,
+    Record,
+    Timers,
+    Trace,
+    write_trace,
+)
 from kubeproof.conformance.systems.election.trace.steps import find_rejections
 from tests.sampling import sample_first
 
@@ -175,6 +186,12 @@ def test_an_accepted_mistake_hides_nothing_else(tmp_path, test, later, obstacle,
     with accept_keys(first.found) as second:
         assert check(Trace(Options(test, OPTIONS.timers, "Lease"), events)) is verdict
     assert not second.tested
+
+
+@pytest.mark.parametrize(("when", "is_cut"), [("", False), (WITHOUT_FAULT, True)])
+def test_a_driver_that_does_not_lead_before_the_fault_leaves_its_test_unchecked(when, is_cut):
+    trace = Trace(OPTIONS, [make_event(33, "kubeproof", "end", text=f"{A} does not become leader {when}")])
+    assert checking.is_cut_short(trace, Account(findings=[Finding(checking.LEADS, "it never leads")])) == is_cut
 
 
 def test_a_whole_run_holds_and_a_cut_one_is_unknown(tmp_path):
