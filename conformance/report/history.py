@@ -121,7 +121,7 @@ def build_history(header: Header, numbered: Iterable[tuple[int, Event]], violati
         count += 1
     history.first = count - len(events)
     history.lines = [number for number, _ in events]
-    history.events = conceal_events(header.system, [event for _, event in events])
+    history.events = conceal_events(header, [event for _, event in events])
     history.arrows = [*_match_messages(history)]
     history.phases = sorted(_find_phases(history), key=lambda phase: phase.begin)
     return history

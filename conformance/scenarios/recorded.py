@@ -70,6 +70,8 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     plane: dict[str, Any] | msgspec.UnsetType = msgspec.UNSET
     samples: list[dict[str, Any]] | msgspec.UnsetType = msgspec.UNSET
     """Those of a design."""
+    hides_values: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether the samples have placeholders for their confidential values. Those in older Runs have none."""
     property: str | msgspec.UnsetType = msgspec.UNSET
     """The one that the path is about, if it may violate several of a design."""
     revision: int | msgspec.UnsetType = msgspec.UNSET
@@ -96,7 +98,9 @@ def write(
     options.refines = [*refines] or msgspec.UNSET
     options.release = scenario.find_release() or msgspec.UNSET
     options.given = scenario.given or msgspec.UNSET
-    options.samples = scenario.list_samples() or msgspec.UNSET
+    if samples := scenario.list_samples():
+        options.samples = samples
+        options.hides_values = True
     if is_own(scenario.system):
         options.property = scenario.property or msgspec.UNSET
     options.plane = scenario.plane or msgspec.UNSET

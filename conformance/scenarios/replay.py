@@ -201,7 +201,7 @@ class Comparison:
         self._recorded, self._ahead = tee(run.numbered())
         self._decoder = msgspec.json.Decoder(Event)
         self._header_is_written = False
-        self._system = run.header.system
+        self._header = run.header
 
     def ahead(self) -> Iterator[Event]:
         """Yield the recorded events, for a Run that also depends on its clients. They may be read before they are compared."""
@@ -222,7 +222,7 @@ class Comparison:
         if self.have_descriptions and expected is not None and got is not None:
             expected = reproduced.adopt_wording(expected, got)
         if expected != got:
-            concealed = iter(conceal_events(self._system, [event for event in (expected, got) if event]))
+            concealed = iter(conceal_events(self._header, [event for event in (expected, got) if event]))
             expected, got = (event and next(concealed) for event in (expected, got))
             raise ReplayMismatch.of(self.line, expected, got)
         if got is not None:

@@ -9,7 +9,7 @@ from kubeproof.conformance.operators.harness.inputs import Operator, OperatorTes
 from kubeproof.conformance.operators.harness.record import Ending, Entry, Record
 from kubeproof.conformance.operators.harness.timeline.concealing import note_confidential
 from kubeproof.conformance.operators.oracles import check_ending
-from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.etcd.histories.operations import Value
 from kubeproof.conformance.systems.kubernetes.concealing import conceal_events
 from kubeproof.conformance.systems.kubernetes.logs.facts.content import find_field_differences
@@ -115,8 +115,23 @@ def test_other_values_are_kept(value):
 )
 def test_an_event_is_concealed_only_in_the_systems_of_kubernetes(system, args):
     events = [Event(action="request", actor="client", args=args)]
-    assert not find_markers(str(conceal_events(system, events)))
-    assert conceal_events("custom", events) == events
+    assert not find_markers(str(conceal_events(Header(system=system), events)))
+    assert conceal_events(Header(system="custom"), events) == events
+
+
+@pytest.mark.parametrize(
+    ("sample", "options", "is_kept"),
+    [
+        ({"kind": "Secret", "data": {"login": encode(f"{PREFIX}1")}}, {}, False),
+        ({"kind": "Secret", "x-values": {"login": [encode(f"{PREFIX}1")]}}, {}, False),
+        ({"kind": "Secret", "data": {"login": encode("<hidden 1>")}}, {"hides_values": True}, True),
+        ({"kind": "Job", "spec": {"ttlSecondsAfterFinished": 10}}, {}, True),
+    ],
+)
+def test_an_older_run_of_a_design_shows_no_step_that_may_quote_a_sample(sample, options, is_kept):
+    events = [Event(action="user", actor="user", args={"sentence": f"a user sets login={PREFIX}2"})]
+    shown = conceal_events(Header(system="logins.py:logins", options={"samples": [sample], **options}), events)
+    assert bool(find_markers(str(shown))) is is_kept
 
 
 def test_a_history_of_etcd_quotes_no_object():

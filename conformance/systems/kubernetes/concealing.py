@@ -11,23 +11,26 @@ from typing import Any
 
 from msgspec import structs
 
-from kubeproof.conformance.run.run import Event
+from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.run.text.credentials import conceal_output
 from kubeproof.conformance.systems.etcd.stored_objects import replace_stored_objects
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, collect_values
+from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, Concealer, collect_values, conceal
 
 SYSTEMS = ("apiserver", "kubernetes", "manifests", "failover")
 STORES = ("etcd",)
 ERRORS = ("reason", "err", "error", "unknown")
+OMITTED_STEP = "<hidden, since it may quote a confidential value of a sample; `kubeproof replay -v` prints the step>"
 
 
-def conceal_events(system: str, events: Sequence[Event]) -> list[Event]:
-    """Return the events of a Run of this system without confidential values."""
+def conceal_events(header: Header, events: Sequence[Event]) -> list[Event]:
+    """Return the events of the Run with this header without confidential values."""
+    if _has_real_samples(header):  # Users vary these values, so no filter could find them in a sentence.
+        return [structs.replace(event, args={"sentence": OMITTED_STEP}) for event in events]
     events = [structs.replace(event, args=_conceal_errors(event.args)) for event in events]
-    if system in STORES:
+    if header.system in STORES:
         hide = Concealer().hide
         return [structs.replace(event, args=replace_stored_objects(event.args, hide)) for event in events]
-    if system not in SYSTEMS:
+    if header.system not in SYSTEMS:
         return [*events]
     concealer = Concealer(known=collect_values(event.args for event in events), shows_config_maps=True, shows_annotations=True)
     return [
@@ -36,15 +39,24 @@ def conceal_events(system: str, events: Sequence[Event]) -> list[Event]:
     ]
 
 
+def _has_real_samples(header: Header) -> bool:
+    """Whether this is a Run of a design in which an earlier version has kept confidential values, or hints that may have some."""
+    samples = header.options.get("samples")
+    if header.options.get(HIDES_VALUES) or not isinstance(samples, list):
+        return False
+    has_hints = any(isinstance(each, dict) and not {"x-values", "x-only", "x-with"}.isdisjoint(each) for each in samples)
+    return has_hints or conceal(samples) != samples
+
+
 def _conceal_errors(args: dict[str, Any] | None) -> dict[str, Any] | None:
     """Hide the credentials in the arguments with the text of a panic or an error, which the Run of any system may have."""
 
-    def conceal(value: Any) -> Any:
+    def conceal_error(value: Any) -> Any:
         if isinstance(value, dict):
             return {name: conceal_output(text) if isinstance(text, str) else text for name, text in value.items()}
         return conceal_output(value) if isinstance(value, str) else value
 
-    return args and {name: conceal(value) if name in ERRORS else value for name, value in args.items()}
+    return args and {name: conceal_error(value) if name in ERRORS else value for name, value in args.items()}
 
 
 def _conceal(name: str, value: Any, concealer: Concealer) -> Any:
