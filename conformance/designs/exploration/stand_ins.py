@@ -7,17 +7,18 @@ nor a built-in controller does more with such a value than to compare it. A plac
 
 import json
 from base64 import b64decode, b64encode
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
-from kubeproof.conformance.designs.checker.mapping import FALSE_VALUES
-from kubeproof.conformance.designs.checker.paths import Path
+from kubeproof.conformance.designs.checker.mapping import FALSE_VALUES, find_real_kind
+from kubeproof.conformance.designs.checker.paths import Path, follow_path, parse_path
 from kubeproof.conformance.designs.exploration.comparisons import find_comparisons
-from kubeproof.conformance.systems.kubernetes.objects.confidential import PLACEHOLDER, PROSE, Concealer, collect_values
+from kubeproof.conformance.systems.kubernetes.objects.confidential import PLACEHOLDER, PROSE, Concealer, collect_values, conceal
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.impl.apiserver.registry.secret import JSON_KEYS
 from kubeproof.models.typed_store import Design
+from kubeproof.models.typed_store.terms import Field
 
 _BASE64 = (("Secret", "data"), ("ConfigMap", "binaryData"))
 
@@ -32,8 +33,8 @@ class StandIns:
         self._for_prose.placeholders = self._concealer.placeholders
         literals = [each for others in find_comparisons(design).values() for each in others if isinstance(each, str)]
         choices = [choice for kind in design.kinds.values() for field in kind.fields.values() for choice in field.type.choices]
-        self._kept = (*FALSE_VALUES, *literals, *choices)
-        """These mean something to the design. Its own file has them, too."""
+        self._kept = (*FALSE_VALUES, *literals, *choices, *_find_shown(design, samples))
+        """These mean something to the design. Its own file has them too, or a field that is not confidential."""
 
     def replace(self, value: Any, kind: str, path: Path = ()) -> Any:
         """Return an object of a kind, or its value at a path, with placeholders that the API server accepts."""
@@ -68,3 +69,18 @@ class StandIns:
             return content
         placeholder = self._concealer.hide(content)
         return json.dumps({"hidden": placeholder}) if key in JSON_KEYS else placeholder
+
+
+def _find_shown(design: Design, samples: Sequence[Object]) -> Iterator[str]:
+    """Yield the texts that two compared fields share if one of them is shown anyway, as when an annotation names a Node."""
+    concealed = [conceal(each) for each in samples]
+    for (field, _), others in find_comparisons(design).items():
+        for other in others:
+            if not isinstance(other, str):
+                yield from _read_texts(design, field, samples) & _read_texts(design, other[0], concealed)
+
+
+def _read_texts(design: Design, field: Field, samples: Sequence[Object]) -> set[str]:
+    kinds = [real.name for kind in design.kinds.values() if field in kind.fields.values() and (real := find_real_kind(kind))]
+    values = [follow_path(each, parse_path(field.path)) for each in samples if each["kind"] in kinds]
+    return {value for value in values if isinstance(value, str)}

@@ -57,6 +57,17 @@ def test_the_api_server_accepts_the_placeholders_and_equal_values_stay_equal(tmp
     assert cluster.get("Secret", "guest")["data"]["login"] == encode("guest")
 
 
+@pytest.mark.parametrize("is_compared", [True, False])
+def test_a_value_that_equals_a_name_is_kept_only_if_the_design_compares_them(tmp_path, is_compared):
+    design = """
+Pod = design.kind("Pod", resource="pods", users=["create"])
+Pod.field("login", Name, "spec.containers[0].env[name=LOGIN].value")
+"""
+    design += "@design.invariant\ndef knows_its_name(pod: Pod):\n    return pod.login == pod.name\n" * is_compared
+    cluster = Cluster(tmp_path, design, json.dumps(make_pod(LOGIN="p")))
+    assert (cluster.get("Pod", "p")["spec"]["containers"][0]["env"][0]["value"] == "p") is is_compared
+
+
 def test_a_run_has_no_value_and_its_samples_are_read_back_as_they_are(tmp_path):
     (tmp_path / "design.py").write_text(HEAD + DESIGN)
     (tmp_path / "design.yaml").write_text(json.dumps({"items": SAMPLES}))
