@@ -74,7 +74,7 @@ COUNT = click.IntRange(min=1)
     metavar="HAZARD",
     shell_complete=make_id_completer("hazard", manual.HAZARDS),
     help="Count no_readiness_probe, no_pre_stop or job_behind_service as a violation, not as a note; "
-    "or fail for withdrawn, unmodelled, external or rollout_over_budget. Repeatable.",
+    "or fail for withdrawn, unmodelled, external, typo or rollout_over_budget. Repeatable.",
 )
 @click.option(
     "--scores",

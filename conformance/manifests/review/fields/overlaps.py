@@ -4,7 +4,7 @@ No container runs in the search, so it cannot notice that two databases write to
 the old one, or that two versions cannot work side by side.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from kubeproof.conformance.manifests.reading.app_version import AppVersion
 from kubeproof.conformance.manifests.review.risks import Risk, locate, make_withdrawal
@@ -28,19 +28,22 @@ def find_overlaps(old: AppVersion, new: AppVersion) -> Iterator[Risk]:
         if before is None or most.get(after.ref) == 0:
             continue
         versions = before.value, former_most.get(before.ref, 0), after.value, most.get(after.ref, 0)
-        if effect := "; ".join(list_overlaps(*versions)) or _explain_lost_turns(*versions):
+        # A surge has always given such a claim two writers.
+        shared = _list_shared_claims(old, before.ref.namespace) if _surges(before.value) else ()
+        if effect := "; ".join(list_overlaps(*versions, shared)) or _explain_lost_turns(*versions):
             changed = [name for name in FIELDS if before.value["spec"].get(name) != after.value["spec"].get(name)]
             keys = ("spec", *changed[:1]) if before.ref == after.ref else ("kind",)
             yield make_withdrawal(after.ref, locate(after.origin, *keys), f"lets pods overlap: {effect}", "overlap")
 
 
-def list_overlaps(before: Json, most_before: int, after: Json, most_after: int) -> Iterator[str]:
-    """Yield what is new about two versions or two writers of a workload, given the most replicas that it may have."""
+def list_overlaps(before: Json, most_before: int, after: Json, most_after: int, shared: Collection[str] = ()) -> Iterator[str]:
+    """Yield what is new about two versions, or two writers of a claim that is not `shared`, given the most replicas."""
     if _recreates(before) and not _recreates(after):
         yield "old and new pods then run together, which Recreate has prevented"
     is_doubled = most_after > 1 or (_surges(after) and not _surges(before))
     if most_before == 1 and is_doubled:
-        if claims := [claim for claim in _list_written_claims(after) if claim in _list_written_claims(before)]:
+        unshared = {*_list_written_claims(before)}.difference(shared)
+        if claims := [f"PersistentVolumeClaim {name}" for name in _list_written_claims(after) if name in unshared]:
             yield f"two pods then write to the volume of {join_with_and(claims)}, which can corrupt its data"
 
 
@@ -85,6 +88,11 @@ def _surges(workload: Json) -> bool:
     return get_field(strategy, ("rollingUpdate", "maxSurge")) not in (None, 0, "0%")
 
 
+def _list_shared_claims(version: AppVersion, namespace: str) -> list[str]:
+    claims = [found for found in version.list_kind("PersistentVolumeClaim") if found.ref.namespace == namespace]
+    return [found.ref.name for found in claims if "ReadWriteMany" in found.value["spec"].get("accessModes", ())]
+
+
 def _list_written_claims(workload: Json) -> list[str]:
     """Return the claims that all pods of a workload share, and can write to. A claim template gives each pod its own."""
     pod = workload["spec"]["template"]["spec"]
@@ -93,4 +101,4 @@ def _list_written_claims(workload: Json) -> list[str]:
     read_only = {mount["name"] for mount in mounts} - {mount["name"] for mount in mounts if not mount.get("readOnly")}
     own = {template["metadata"]["name"] for template in workload["spec"].get("volumeClaimTemplates", ())}
     claims = [volume.get("persistentVolumeClaim") for volume in pod.get("volumes", ()) if volume["name"] not in read_only | own]
-    return [f"PersistentVolumeClaim {claim['claimName']}" for claim in claims if claim and not claim.get("readOnly")]
+    return [claim["claimName"] for claim in claims if claim and not claim.get("readOnly")]

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.conformance.manifests import builders as b
-from tests.conformance.manifests.applications import MOUNTS_CLAIM, read_versions, task
+from tests.conformance.manifests.applications import MOUNTS_CLAIM, claim, read_versions, task
 from tests.conformance.manifests.reading.test_changing import web
 
 RECREATE = {"strategy": {"type": "Recreate"}}
@@ -47,3 +47,12 @@ def test_only_a_new_overlap_gets_a_warning(name):
     old, new, overlaps = CHANGES[name]
     risks = read_versions([new], [old]).risks
     assert [risk.accepted_as for risk in risks if risk.code == "overlap"] == ["withdrawn"] * overlaps
+
+
+@pytest.mark.parametrize(
+    ("mode", "strategy", "overlaps"),
+    [("ReadWriteMany", {}, False), ("ReadWriteMany", RECREATE, True), ("ReadWriteOnce", {}, True)],
+)
+def test_a_second_writer_is_no_news_if_each_rollout_has_had_one(mode, strategy, overlaps):
+    old, new = ([make(replicas=replicas, writes=True, **strategy), claim(accessModes=[mode])] for replicas in (1, 2))
+    assert any(risk.code == "overlap" for risk in read_versions(new, old).risks) is overlaps
