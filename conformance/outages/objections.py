@@ -1,6 +1,6 @@
 """The reasons for which a limit or an invariant may not hold in one failure, as parts of an account and of a result."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 from kubeproof.conformance.outages.advice.fixes import Advice, advise
@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.records import ENDPOINT
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.evidence import Place
-from kubeproof.conformance.run.results.details.failover import Excess
+from kubeproof.conformance.run.results.details.failover import Concern, Excess
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
@@ -107,3 +107,12 @@ def object_to_untimed_address(spec: ClusterSpec, outage: OutageBound) -> Objecti
     advice = advise(fix, spec.lines.locate_endpoint("kind", of=key), is_tested=False)
     headline = f"the limit of {limit} needs a `vip` that moves quickly"
     return Objection(outage.limit, GapKind.UNSETTLED, [outage.name], effect, reason, advice, headline)
+
+
+def list_uncovered(spec: ClusterSpec, failure: Failure, objections: Iterable[Objection]) -> Iterator[Concern]:
+    """Yield a concern for each objection to an accepted row that needs an entry of its own."""
+    for objection in objections if failure.name in spec.accepted else ():
+        if objection.is_excusable() and not (objection.hazard or objection.is_accepted(spec, failure)):
+            sentence = f'`accept` covers only the limits of "{failure.name}", and not {objection.property}'
+            fix = f'if you can live with that too, add the entry "{name_entry(objection.property, failure.name)}"'
+            yield Concern(sentence, [], [spec.lines.locate_key("accept")], fix)

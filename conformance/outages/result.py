@@ -56,7 +56,7 @@ from kubeproof.conformance.outages.inputs.records import ELECTED, KUBELET
 from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
 from kubeproof.conformance.outages.inputs.workloads import Loss
 from kubeproof.conformance.outages.leadership import check_overlaps, check_rollouts, list_blocked_rollouts, list_rollouts
-from kubeproof.conformance.outages.objections import Objection, object_to_untimed_address
+from kubeproof.conformance.outages.objections import Objection, list_uncovered, object_to_untimed_address
 from kubeproof.conformance.outages.observing import choose_goal, is_simulated, observe
 from kubeproof.conformance.outages.simulation.plane import Goal
 from kubeproof.conformance.outages.simulation.simulation import SIMULATED_MAX_S, Observation, compute_read_chance, simulate
@@ -281,7 +281,8 @@ class Checker:
         effects = [*list_effects(spec, failure, outages[API_WRITES])]
         account.findings += [Finding(concern.property, concern.sentence) for concern in effects if concern.property]
         if failure.name in spec.accepted:
-            borne = [Finding[str, object](concern.hazard, concern.sentence) for concern in effects if concern.hazard]
+            effects = [structs.replace(concern, is_accepted=bool(concern.hazard)) for concern in effects]
+            borne = [Finding[str, object](concern.hazard, concern.sentence) for concern in effects if concern.is_accepted]
             account.findings += [accept(finding, failure.name, spec.accepted[failure.name]) for finding in borne]
         objections = [objection.classify(spec, failure, outages) for objection in objections]
         objections.sort(key=lambda objection: (bool(objection.hazard), objection.gap is not None))
@@ -321,7 +322,7 @@ class Checker:
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
             degraded=[text for defect in self._defects for text in defect.reasons] + [each.message for each in versions.findings],
             unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
-            concerns=[*self._concerns, *effects],
+            concerns=[*self._concerns, *effects, *list_uncovered(spec, failure, objections)],
             clause=failure.clause,
             is_implied=failure.is_implied,
             within=[*failure.within],

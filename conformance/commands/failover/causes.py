@@ -114,7 +114,7 @@ def _list_concerns(rows: Sequence[FailoverDetails]) -> list[Concern]:
     effects: dict[Hashable, dict[str, Concern]] = {}
     for row in rows:
         for concern in row.concerns:
-            if concern.hazard and row.accepted is not None:
+            if concern.is_accepted:
                 continue
             if concern.is_effect:
                 effects.setdefault((*concern.places, concern.property), {}).setdefault(row.clause, concern)

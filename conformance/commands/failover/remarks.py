@@ -35,7 +35,7 @@ def list_passed(rows: Rows, passed: Rows) -> Iterator[str]:
     accepted = {row.failure for row in rows if row.accepted is not None}
     for row in rows:
         effects = [excess.effect for excess in row.excesses if excess.is_accepted]
-        effects += [concern.sentence for concern in row.concerns if concern.hazard and row.failure in accepted]
+        effects += [concern.sentence for concern in row.concerns if concern.is_accepted]
         if effects and accepted.isdisjoint(row.within):
             reason = f" ({row.accepted})" if row.accepted else ""
             yield f'you accept "{row.failure}"{reason}: {effects[0]}'

@@ -230,6 +230,15 @@ def test_an_accepted_outage_hides_no_other_property_of_its_row(tmp_path, accepte
     always = {"all": 'objects("deployments").all(d, d.status.readyReplicas >= 2)'}
     [result] = check(tmp_path, [make_workload()], always=always, accept=accepted, **keys)
     assert result.verdict == verdict, result.message
+    assert any('"all on lose worker-1"' in concern.fix for concern in result.details.concerns) == (verdict == "violated")
+
+
+@pytest.mark.parametrize(("entry", "is_told"), [(MEMBER_LOSS, False), (f"api-writes on {MEMBER_LOSS}", True)])
+def test_an_accepted_limit_hides_no_hazard_of_its_row(tmp_path, entry, is_told):
+    keys = {"endpoint": TCP, "require": {"api-writes": "1s"}, "failures": ["process_loss"]}
+    results = [each for each in check(tmp_path, zones=THREE, accept=[entry], **keys) if each.details.failure == MEMBER_LOSS]
+    assert results[0].details.accepted is not None
+    assert any("stuck_clients" in problem.ids for problem in list_problems(results)) is is_told
 
 
 @pytest.mark.parametrize(("endpoint", "accepted"), [(TCP, "lose cp-1"), (UNCHECKED, "lose worker-1"), (UNCHECKED, SERVER_LOSS)])

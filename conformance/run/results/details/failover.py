@@ -109,6 +109,8 @@ class Concern(Struct):
     """Whether the cluster was checked again with the fix."""
     description: list[str] = []
     """The lines of a description that the fix asks the user to complete."""
+    is_accepted: bool = False
+    """Whether it is a hazard of a row that the user accepts."""
 
 
 class Excess(Struct):
