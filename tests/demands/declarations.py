@@ -21,11 +21,15 @@ PLAN_KEYS = (*KEYS, *(f"deploy.{key}" for key in DEPLOY_KEYS), *(f"steps.{key}" 
 """Those of an operator's plan, whose reader has no Struct."""
 
 
+def list_commands():
+    """Return the names of the commands with a verdict."""
+    return [name for name, command in COMMANDS.items() if any("--junit" in parameter.opts for parameter in command.params)]
+
+
 def list_options():
     """Yield names such as `check --always` and `check files`."""
-    for name, command in COMMANDS.items():
-        if any("--junit" in parameter.opts for parameter in command.params):
-            yield from (f"{name} {parameter.opts[0]}" for parameter in command.params)
+    for name in list_commands():
+        yield from (f"{name} {parameter.opts[0]}" for parameter in COMMANDS[name].params)
 
 
 def list_flags_by_field(options):

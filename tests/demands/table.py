@@ -1,6 +1,8 @@
 """The forms of a row in rows/. Each module there has a dictionary ROWS, by the names of declarations.py."""
 
+import shlex
 from collections.abc import Callable, Mapping
+from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
 from typing import NamedTuple
@@ -10,7 +12,7 @@ class Case(NamedTuple):
     """A command line without the word kubeproof, and its exit code."""
 
     command: str
-    exit: int
+    exit: int = 0
     files: Mapping[str, str | bytes] = {}
     """The contents of its folder."""
     says: str = ""
@@ -19,6 +21,19 @@ class Case(NamedTuple):
     """Takes the folder and an ExitStack for servers. It may return values for the {placeholders} of the command."""
     patches: tuple = ()
     """Functions that are called in the command's process first."""
+
+    def run(self, folder, run):
+        """Fill a new folder, and return the completed command. `run` is that of tests/commands.py, or works like it."""
+        folder.mkdir()
+        for name, content in self.files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_bytes(content if isinstance(content, bytes) else content.encode())
+        with ExitStack() as servers:
+            command = self.command
+            if self.prepare:
+                for placeholder, value in (self.prepare(folder, servers) or {}).items():
+                    command = command.replace(f"{{{placeholder}}}", value)
+            return run(shlex.split(command), folder, patches=self.patches)
 
 
 class Demand(NamedTuple):
@@ -47,11 +62,11 @@ class SameAs(NamedTuple):
     name: str
 
 
-def collect_rows():
+def collect_rows(suite="demands", table="ROWS"):
     """Return the rows of all modules. A name such as `* --json` stands for that option of each command without its own row."""
     rows = {}
-    for file in sorted(Path(__file__).with_name("rows").glob("*.py")):
-        found = import_module(f"tests.demands.rows.{file.stem}").ROWS
+    for file in sorted((Path(__file__).parents[1] / suite / "rows").glob("*.py")):
+        found = getattr(import_module(f"tests.{suite}.rows.{file.stem}"), table)
         assert not rows.keys() & found.keys(), f"{file.name} repeats {sorted(rows.keys() & found.keys())}"
         rows |= found
     return rows

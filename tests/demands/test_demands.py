@@ -2,7 +2,6 @@
 
 import shlex
 import shutil
-from contextlib import ExitStack
 
 import pytest
 
@@ -34,18 +33,9 @@ def make_parameter(name, *, is_slow=False):
 
 def run_case(case, folder):
     """Return the output, after checking the exit code and the text that the case expects."""
-    folder.mkdir()
-    for name, content in case.files.items():
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_bytes(content if isinstance(content, bytes) else content.encode())
-    with ExitStack() as servers:
-        command = case.command
-        if case.prepare:
-            for placeholder, value in (case.prepare(folder, servers) or {}).items():
-                command = command.replace(f"{{{placeholder}}}", value)
-        done = run(shlex.split(command), folder, patches=case.patches)
+    done = case.run(folder, run)
     output = " ".join(f"{done.stdout} {done.stderr}".split())
-    assert done.returncode == case.exit, f"kubeproof {command}\n{done.stdout}{done.stderr}"
+    assert done.returncode == case.exit, f"kubeproof {shlex.join(done.args)}\n{done.stdout}{done.stderr}"
     assert case.says in output
     return output
 
