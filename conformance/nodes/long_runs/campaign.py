@@ -112,9 +112,11 @@ def replace_ended_runs(plan: Plan, tally: Tally, processors: int, limits: Limits
     if is_done():
         return
     size = RUNS_PER_TASK
-    if plan.runs:  # The last task should take few runs more than are lacking.
-        size = min(size, 1 + max(0, plan.runs - tally.whole_runs) // 4)
-    _take_until(is_done, _split_seeds(plan.seed + tally.runs, size), plan, tally, processors, limits)
+    runs_left = None
+    if plan.runs:
+        size = min(size, 1 + max(0, plan.runs - tally.whole_runs) // 4)  # So the last task takes few needless runs.
+        runs_left = share_max * plan.runs - tally.runs
+    _take_until(is_done, _split_seeds(plan.seed + tally.runs, size, runs_left), plan, tally, processors, limits)
 
 
 def _take_until(
