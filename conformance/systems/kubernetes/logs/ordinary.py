@@ -43,11 +43,10 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import find_stores
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.verdict import blame_splits, report_split
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, make_mark
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_day_and_time
 from kubeproof.conformance.systems.kubernetes.logs.judge import LogChecker
 from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import shorten_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words import (
     UndatedCrash,
@@ -159,9 +158,9 @@ def add_ordinary_logs(
         needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)
 
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
-    of_elections = {belief.last for lease in elections for belief in by_lease.get(lease, ())}
+    of_elections = {belief.last: lease for lease in elections for belief in by_lease.get(lease, ())}
     account.findings[:0] = [
-        add_advice(_blame_coordination(entry, finding) if entry in of_elections else finding, provider)
+        add_advice(_blame_coordination(finding, of_elections[entry]) if entry in of_elections else finding, provider)
         for entry, finding in blame_splits(outcomes.violations, state.splits)
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
@@ -195,10 +194,10 @@ def add_ordinary_logs(
     return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), state
 
 
-def _blame_coordination(entry: Entry, finding: TraceFinding) -> TraceFinding:
-    """Return two leaders of a coordinated election. Their key for `--accepted` has the time, so that it hides no later ones."""
+def _blame_coordination(finding: TraceFinding, lease: str) -> TraceFinding:
+    """Return two leaders of a coordinated election. Their key for `--accepted` names the Lease, so that it hides no others."""
     wide = finding._replace(code=COORDINATED, cause="")
-    narrow = wide._replace(variant=f"{entry.log.name} at {format_day_and_time(entry.time)}")
+    narrow = wide._replace(variant=lease)
     reject_wide_key(make_key(wide), make_key(narrow))
     return narrow
 

@@ -1,7 +1,5 @@
 """Formats durations and the names of Leases for the sentences of the incident timeline, so that all lanes word them alike."""
 
-from datetime import UTC, datetime
-
 
 def shorten_lease_name(lease: str) -> str:
     """Return a Lease's name without the usual namespace, kube-system."""
@@ -15,8 +13,3 @@ def format_time_span(seconds: float) -> str:
     if seconds < 600:
         return f"{seconds:.1f} s"
     return f"{seconds / 60:,.0f} min"
-
-
-def format_day_and_time(time: float) -> str:
-    """Return a time in UTC. It has no year, since that of klog's lines is only inferred."""
-    return f"{datetime.fromtimestamp(time, UTC):%m-%d %H:%M:%S}"

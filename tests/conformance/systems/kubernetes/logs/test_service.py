@@ -10,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.objects.cutting import cut_at_valu
 from tests.conformance.check.screens import diagnose
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, pod_spec
 from tests.conformance.systems.kubernetes.logs.test_components import klog, saved
-from tests.conformance.systems.kubernetes.logs.test_state import ALONE, NO_STORE, SERVES, STOPS, repeat, three
+from tests.conformance.systems.kubernetes.logs.test_state import ALONE, NO_STORE, SERVES, STOPS, campaigns, repeat, three
 
 URL = 'Get "https://192.0.2.1:8443/api/v1/pods?limit=500"'
 REFUSED = f"failed to list *v1.Pod: {URL}: dial tcp 192.0.2.1:8443: connect: connection refused"
@@ -121,11 +121,33 @@ def test_an_accepted_outage_hides_no_other(tmp_path):
 
     accept("first", {"kubelet": FAILING}, update_accepted=True)
     assert accept("same", {"kubelet": FAILING}) == "holds"
-    assert accept("later", {"kubelet": [*FAILING, (125, REGISTERS), *repeat(REFUSED, 300, 360, 5)]}) == "unknown"
+    assert accept("later", {"kubelet": [*FAILING, (125, REGISTERS), *repeat(REFUSED, 300, 360, 5)]}) == "holds"
+    assert accept("another cause", {"kubelet": repeat(FORBIDDEN, 60, 120, 5)}) == "unknown"
     assert accept("another process", {"kubelet": FAILING, "kube-scheduler": FAILING}) == "unknown"
     assert accept("another service", three(a=ALONE) | {"kubelet": FAILING}) == "unknown"
     accept("other logs", {}, update_accepted=True)
-    assert [*tomllib.loads(file.read_text())] == ["control_plane_recovers: witness kubelet since 01-01 00:00:30"]
+    assert [*tomllib.loads(file.read_text())] == ["control_plane_recovers: witness kubelet cannot connect"]
+
+
+TIMEOUTS = repeat(f"failed to list *v1.Pod: {URL}: context deadline exceeded", 65, 120, 5)
+WITHOUT_ETCD = [(35, SERVES), *repeat(NO_STORE, 62, 120)]
+BESIDE_A_LOST_QUORUM = {
+    "its effects": ({"kube-apiserver": WITHOUT_ETCD, "kube-scheduler": [*LEADER, (72, LOSES)], "kubelet": TIMEOUTS}, "holds"),
+    "an earlier failure": ({"kubelet": [(second - 30, text) for second, text in TIMEOUTS]}, "unknown"),
+    "a wrong address": ({"kube-apiserver": WITHOUT_ETCD, "kubelet": FAILING}, "unknown"),
+    "no permission": ({"kubelet": repeat(FORBIDDEN, 65, 120, 5)}, "unknown"),
+    "a panic of a kubelet": ({"kubelet": [*TIMEOUTS, (121, "panic: no")]}, "unknown"),
+    "a panic of a server": ({"kube-apiserver": [*WITHOUT_ETCD, (121, "panic: no")]}, "unknown"),
+    "a panic of a scheduler": ({"kube-scheduler": [*LEADER, (72, LOSES), (75, ATTEMPTS), (121, "panic: no")]}, "unknown"),
+}
+
+
+@pytest.mark.parametrize(("logs", "verdict"), BESIDE_A_LOST_QUORUM.values(), ids=BESIDE_A_LOST_QUORUM)
+def test_an_accepted_loss_of_the_quorum_covers_only_what_it_explains(tmp_path, logs, verdict):
+    file = tmp_path / "accepted.toml"
+    file.write_text('"control_plane_recovers: quorum" = "the test ends so"')
+    check(tmp_path / "logs", three(a=[*ALONE, *campaigns("a", 92, 120)]) | logs)
+    assert kubeproof.check(tmp_path / "logs", accepted=file, jobs=1).verdict == verdict
 
 
 def test_an_accepted_violation_hides_none_of_another_object(tmp_path):

@@ -1,7 +1,6 @@
 """The state of a control plane decides the headline and the verdict. Each outage has a twin that differs in one respect."""
 
 import json
-import tomllib
 from math import inf
 
 import pytest
@@ -246,8 +245,8 @@ def test_the_longest_outage_comes_first_and_repeats_do_not_hide_its_start(tmp_pa
     assert ("00:00:30", "cp-c becomes unreachable (94 times in 14 min)") in diagnosis.tables[0].rows
 
 
-@pytest.mark.parametrize(("key", "code"), [("quorum since 01-01 00:00:30", 0), ("quorum since 01-01 00:00:01", 2), ("quorum", 2)])
-def test_a_user_can_accept_one_outage(tmp_path, tmp_path_factory, key, code):
+@pytest.mark.parametrize(("key", "code"), [("quorum", 0), ("alarm", 2)])
+def test_a_user_can_accept_one_kind_of_outage(tmp_path, tmp_path_factory, key, code):
     saved(tmp_path, three(a=ALONE), klog)
     file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
     file.write_text(f'"control_plane_recovers: {key}" = "the test ends so"\n')
@@ -372,7 +371,5 @@ def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
 def test_only_a_related_accepted_outage_covers_an_unfinished_election(tmp_path, tmp_path_factory, logs, subject, code):
     assert saved(tmp_path, logs, klog).verdict is Verdict.UNKNOWN
     file = tmp_path_factory.mktemp("accepted") / "accepted.toml"
-    run(["check", str(tmp_path), "--accepted", str(file), "--update-accepted"])
-    [key] = [key for key in tomllib.loads(file.read_text()) if key.startswith(f"control_plane_recovers: {subject} since")]
-    file.write_text(f'"{key}" = "the test ends so"\n')
+    file.write_text(f'"control_plane_recovers: {subject}" = "the test ends so"\n')
     assert run(["check", str(tmp_path), "--accepted", str(file)]).returncode == code

@@ -14,6 +14,7 @@ logs a success, or goes on logging without the complaint. A log that is silent o
 - audited.py adds what audit logs show of both.
 - witnesses.py tells which processes the claim is about, and service.py finds each of these that has not got over a failure.
 - outages.py joins what fails at the same time, and tells it from an orderly shutdown. wording.py has the sentences.
+  effects.py tells which parts of an outage another part explains.
 
 model.py runs these steps; start there. verdict.py adds the state to the account, and ../changes.py draws it.
 """

@@ -10,14 +10,15 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import note_tested, reject_wide_key, try_accept
+from kubeproof.conformance.run.settings.acceptance import note_tested, try_accept
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.effects import is_effect
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, accompanies, find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.splits import Side, Split
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.wording import describe_period
-from kubeproof.conformance.systems.kubernetes.logs.incident.wording import format_day_and_time
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import classify_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ONE_STORE, RECOVERS, Outcomes
 
 
@@ -69,13 +70,16 @@ def account_for_state(
     mismatches = [period for period in periods if (period.subject, period.value) == (Subject.STORES, Status.DOUBTFUL)]
     lasting += [(ONE_STORE, [period], describe_period) for period in mismatches]
 
+    failures = [period for period in periods if period.is_failure]
+    processes = [period for period in failures if period.is_open and period.name in witnesses]
+    causes = [part for parts in failing for part in parts]
     gaps = []
     for id_, parts, describe in lasting:
-        # Each part needs a key, since it may have a cause of its own. The first one stands for the others in the result.
-        new = [part for part in parts if not _try_accept(id_, part, describe(part, " UTC"), account)]
+        # Each part with a cause of its own needs a key. The first one stands for the others in the result.
+        own = [part for part in parts if not is_effect(part, causes, processes)]
+        new = [part for part in own if not _try_accept(id_, part, describe(part, " UTC"), account)]
         gaps += [Gap(GapKind.UNSETTLED, describe(part, " UTC"), (id_,), part.place) for part in new[:1]]
     account.gaps[:0] = gaps
-    failures = [period for period in periods if period.is_failure]
     has_recovered = bool(outages) or (bool(failures) and not any(period.is_open for period in failures))
     if not lasting and (has_recovered or shutdown):
         account.checked.append(RECOVERS)
@@ -88,24 +92,22 @@ def account_for_state(
             account.used.add(subject)
         elif not gaps:  # A replica stands in for it, the cluster is shut down, or the user accepts its failure.
             account.excused.add(subject)
-    # Only the logs with the start of an outage can show that it has ended.
+    # Logs without the outage may be of another cluster or test, so only its end shows that it is gone.
     ended = {_make_key(RECOVERS, period) for outage in outages for period in (outage.main, *outage.others) if not period.is_open}
     note_tested(ended.__contains__)
 
 
 def _make_key(id_: str, period: Period) -> str:
-    return f"{_make_timeless_key(id_, period)} since {format_day_and_time(period.start)}"
-
-
-def _make_timeless_key(id_: str, period: Period) -> str:
-    return f"{id_}: {period.subject} {period.name}".strip()
+    """Return what fails. The key of a process also says how, so that it hides no failure with another cause."""
+    key = f"{id_}: {period.subject} {period.name}".strip()
+    if period.subject is not Subject.WITNESS:
+        return key
+    known = classify_error(period.error)
+    return f"{key} {known.meaning if known else period.value}"
 
 
 def _try_accept(id_: str, period: Period, sentence: str, account: Account) -> bool:
-    """Whether the user accepts this very failure. A key without its time would accept each later one, whatever its cause."""
-    key = _make_key(id_, period)
-    reject_wide_key(_make_timeless_key(id_, period), key)
-    is_accepted = try_accept(Finding(id_, sentence), account, key)
+    is_accepted = try_accept(Finding(id_, sentence), account, _make_key(id_, period))
     if is_accepted:
         account.outside[id_] = "the file of --accepted allows that the logs end in this state"
     return is_accepted

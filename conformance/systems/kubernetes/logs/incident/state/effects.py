@@ -1,0 +1,45 @@
+"""Tells which failures are only the effects of another, so that the key which accepts that one covers them, too.
+
+Without a quorum, the requests of all clients time out, and the leaders lose their Leases. But it explains no rejected
+certificate, no panic, and nothing that has failed before.
+"""
+
+import re
+from collections.abc import Sequence
+
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, SERVICES, Period, Status, Subject
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import OVER_QUOTA, Depth, classify_error
+
+_CAUSES = (Subject.QUORUM, Subject.ALARM, Subject.API)
+_PROCESS_OF = {Subject.API: Subject.API_SERVER, Subject.ELECTION: Subject.CANDIDATE}
+_UNANSWERED = re.compile(
+    r"^$|rpc error|etcdserver: |deadline|[Tt]imeout(?!=)|timed out|the server \w+ (?:\w+ )?unable|election lost"
+)
+"""The errors of a request that waits for etcd. A leader may give its Lease up without an error."""
+_UNCONNECTED = re.compile(r"connection refused|connection reset|\bEOF\b")
+
+
+def is_effect(failure: Period, causes: Sequence[Period], processes: Sequence[Period]) -> bool:
+    """Whether one of some open failures explains another. `processes` are the open failures of the witnesses."""
+    # A service has only the first error of its processes, and a later one may have another cause.
+    own = [period for period in processes if period.subject is _PROCESS_OF.get(failure.subject)]
+    has_server_exited = any(period.subject is Subject.API_SERVER and period.value != Status.FAILING for period in processes)
+    return failure.subject in (*_PROCESS_OF, Subject.WITNESS) and any(
+        _precedes(cause, failure)
+        and all(_explains(cause, period.error, has_server_exited=has_server_exited) for period in (failure, *own))
+        for cause in causes
+    )
+
+
+def _precedes(cause: Period, failure: Period) -> bool:
+    """Whether a service on which another depends has failed first. Its members may log that later than their clients."""
+    is_needed = cause.subject in _CAUSES and SERVICES.index(cause.subject) < SERVICES.index(failure.subject)
+    return is_needed and cause.start - LAG_S <= failure.start
+
+
+def _explains(cause: Period, error: str, *, has_server_exited: bool) -> bool:
+    known = classify_error(error)
+    if known and known.depth is Depth.ROOT:
+        return cause.subject is Subject.ALARM and known.meaning == OVER_QUOTA
+    # An API server without etcd still accepts connections, until it exits.
+    return bool(_UNANSWERED.search(error) or (has_server_exited and _UNCONNECTED.search(error)))
