@@ -97,9 +97,11 @@ def list_untold_gaps(result: Result) -> list[Gap]:
     """Return the gaps that are not about the writes of `describe_doubts` and `describe_unexplained`."""
     details = result.get_details(CheckDetails)
     doubted = {(suspect.property,) for suspect in details.unconfirmed or ()}
-    if index_unexplained(details):
+    writes = index_unexplained(details).values()
+    if writes and not details.accepted_differences:  # Accepted writes would not tell why the result is unknown.
         doubted.add((EXPLAINED,))
-    return [gap for gap in result.gaps if not (gap.kind is GapKind.UNSETTLED and gap.properties in doubted)]
+    gaps = [gap for gap in result.gaps if not (gap.kind is GapKind.UNSETTLED and gap.properties in doubted)]
+    return [gap for gap in gaps if not (gap.key and any(write.doubt for write in writes))]
 
 
 def describe_gap(gap: Gap, result: Result, limit_fixes: tuple[Fix, ...]) -> Problem:
