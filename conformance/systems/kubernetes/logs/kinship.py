@@ -97,16 +97,16 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
     """Yield the pairs of inputs that are of one cluster, or may be."""
     marks = [_read_marks(recording, limits) for recording in recordings]
     mixed = {one.folder for one, other in combinations(marks, 2) if _are_rivals(one, other)}
+    parted = {*_find_parted_recordings(marks)}
     for (first, one), (second, other) in combinations(enumerate(marks), 2):
         if one.first_events & other.first_events:
             continue
-        shares_name = not (one.uids.isdisjoint(other.uids) and one.ids.isdisjoint(other.ids))
-        apart_s = _measure_gap(one, other)
-        is_continued = (shares_name or _counts_on(one, other)) and apart_s <= ROTATION_S
-        if is_continued or (one.folder not in mixed and _are_neighbours(one, other)):
+        # An ordinary log must not join the files beside it that may be of different clusters.
+        is_doubtful = one.folder in mixed or (one.folder in parted and one.is_ordinary != other.is_ordinary)
+        if _continues(one, other) or (_are_neighbours(one, other) and not is_doubtful):
             yield Link(first, second, is_certain=True)
-        elif _may_be_related(one, other, apart_s, shares_name=shares_name):
-            has_other_objects = bool(one.uids and other.uids) and not shares_name
+        elif _may_be_related(one, other):
+            has_other_objects = bool(one.uids and other.uids) and not _share_name(one, other)
             # Clusters that run at the same time, as those of parallel tests do, each count their own resourceVersions.
             yield Link(first, second, is_certain=False, telltale="revision_not_reused" if has_other_objects else "")
 
@@ -114,6 +114,25 @@ def relate_logs(recordings: Sequence[Recording], limits: Limits) -> Iterator[Lin
 def _measure_gap(one: _Marks, other: _Marks) -> float:
     """Return the time between two inputs. It is negative if they overlap, and infinite if one has no span."""
     return max(one.start - other.end, other.start - one.end)
+
+
+def _share_name(one: _Marks, other: _Marks) -> bool:
+    return not (one.uids.isdisjoint(other.uids) and one.ids.isdisjoint(other.ids))
+
+
+def _continues(one: _Marks, other: _Marks) -> bool:
+    """Whether their content shows that two inputs are parts of one recording."""
+    is_related = one.first_events.isdisjoint(other.first_events) and (_share_name(one, other) or _counts_on(one, other))
+    return is_related and _measure_gap(one, other) <= ROTATION_S
+
+
+def _find_parted_recordings(marks: Sequence[_Marks]) -> Iterator[Path | None]:
+    """Yield the folders with an audit log or a watch that continues none of the earlier ones."""
+    recordings = sorted((one for one in marks if not one.is_ordinary), key=attrgetter("start"))
+    for position, one in enumerate(recordings):
+        earlier = [other for other in recordings[:position] if other.folder == one.folder]
+        if earlier and not any(_continues(one, other) for other in earlier):
+            yield one.folder
 
 
 def _counts_on(one: _Marks, other: _Marks) -> bool:
@@ -126,7 +145,7 @@ def _are_rivals(one: _Marks, other: _Marks) -> bool:
     """Whether two files of a folder are of different clusters. A restore changes the id, too, but ends the old cluster."""
     if one.folder != other.folder or not (one.clusters and other.clusters):
         return False
-    return one.ids.isdisjoint(other.ids) and _measure_gap(one, other) <= 0
+    return one.ids.isdisjoint(other.ids) and not 0 < _measure_gap(one, other) < inf
 
 
 def _are_neighbours(one: _Marks, other: _Marks) -> bool:
@@ -135,16 +154,16 @@ def _are_neighbours(one: _Marks, other: _Marks) -> bool:
         return False
     if one.is_ordinary == other.is_ordinary:
         return one.is_ordinary
-    # Otherwise one ordinary log would join the audit logs of unrelated recordings.
     apart_s = _measure_gap(one, other)
     return apart_s <= NEAR_S or apart_s == inf
 
 
-def _may_be_related(one: _Marks, other: _Marks, apart_s: float, *, shares_name: bool) -> bool:
+def _may_be_related(one: _Marks, other: _Marks) -> bool:
     if one.clusters and other.clusters:
         return not one.clusters.isdisjoint(other.clusters)
-    if shares_name:
+    if _share_name(one, other):
         return True  # A restore or a second leader of a term may come at any later time.
+    apart_s = _measure_gap(one, other)
     if one.uids and other.uids:
         if apart_s <= 0:
             return min(len(one.uids), len(other.uids)) < MANY_UIDS

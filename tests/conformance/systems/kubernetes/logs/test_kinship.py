@@ -103,6 +103,14 @@ def test_named_logs_are_joined_by_their_content(tmp_path, case):
     assert ("add --merge" in result.message) == (verdict == "unknown")
 
 
+@pytest.mark.parametrize(("case", "inputs"), [("a rotation", 1), ("two stores in turn", 3), ("excerpts", 3), ("two clusters", 3)])
+def test_an_ordinary_log_joins_no_unrelated_neighbours(tmp_path, case, inputs):
+    scheduler = "I0301 10:00:01.000000 1 leaderelection.go:271] successfully acquired lease kube-system/kube-scheduler\n"
+    paths = save(tmp_path, *CASES[case][:2], scheduler)
+    assert len(group_paths(paths, Limits())) == inputs
+    assert kubeproof.check(*paths, merge=False, jobs=1).verdict != "violated"
+
+
 def test_recordings_of_parallel_clusters_are_not_doubted():
     paths = [ROOT / f"traces/specifications/audit/{name}.log.gz" for name in ("backends", "candidates", "restart", "short-grace")]
     assert kubeproof.check(*paths, merge=True, jobs=1).property == "revision_not_reused"
