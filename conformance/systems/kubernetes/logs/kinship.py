@@ -143,7 +143,7 @@ def _counts_on(one: _Marks, other: _Marks) -> bool:
 
 def _are_rivals(one: _Marks, other: _Marks) -> bool:
     """Whether two files of a folder are of different clusters. A restore changes the id, too, but ends the old cluster."""
-    if one.folder != other.folder or not (one.clusters and other.clusters):
+    if one.folder != other.folder or not (one.clusters and other.clusters) or one.clusters & other.clusters:
         return False
     return one.ids.isdisjoint(other.ids) and not 0 < _measure_gap(one, other) < inf
 
