@@ -17,6 +17,7 @@ REFUSED = f"failed to list *v1.Pod: {URL}: dial tcp 192.0.2.1:8443: connect: con
 CLOSED = f"failed to list *v1.Pod: {URL}: EOF"
 FORBIDDEN = 'failed to list *v1.Node: nodes is forbidden: User "nobody" cannot list resource "nodes"'
 PROBE = 'Probe failed: Get "http://192.0.2.9:80/api/v1/health": dial tcp 192.0.2.9:80: connect: connection refused'
+UNREADABLE = "cacher (secrets): unexpected ListAndWatch error: failed to list *core.Secret: {}; reinitializing..."
 BEGINS = "Starting Kubernetes Scheduler"
 ATTEMPTS = "attempting to acquire leader lease kube-system/kube-scheduler..."
 ACQUIRES = "successfully acquired lease kube-system/kube-scheduler"
@@ -55,6 +56,10 @@ CASES = {
         {"kube-scheduler-cp-b": [(45, ATTEMPTS), (53, ACQUIRES)]},
     ),
     "a server without etcd": ({"kube-apiserver": repeat(NO_STORE, 60, 120, 5)}, {"kube-scheduler": [(125, ACQUIRES)]}),
+    "a server that cannot read one resource": (
+        {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("no matching prefix found"), 60, 120)]},
+        {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("conversion webhook failed"), 60, 120)]},
+    ),
     "errors that are not about the API": ({"kubelet": FAILING}, {"kubelet": repeat(PROBE, 60, 120, 5)}),
 }
 

@@ -38,7 +38,13 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.servers import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses import Witness
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import is_access_error, rate_error
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import API_SERVER, ETCD, SCHEDULER, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
+    API_SERVER,
+    ETCD,
+    FAILS_TO_READ,
+    SCHEDULER,
+    Kind,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.replicas import compare_names
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED, NAMING_LEASES
 
@@ -236,7 +242,7 @@ def _list_failures(witness: Witness) -> Iterator[Entry]:
             continue
         # An API server that serves also logs the errors of its clients, of webhooks, and of single members of etcd.
         is_unserved = (is_starting and line.kind is Kind.ERROR) if is_server else line.is_unserved
-        if is_unserved or line in of_server or _is_exit(line):
+        if is_unserved or line in of_server or line.hint == FAILS_TO_READ or _is_exit(line):
             yield line
 
 

@@ -6,6 +6,7 @@ stay in memory. reader.py builds them, and the checks of this folder and the inc
 
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import NamedTuple
 
 from kubeproof.conformance.run.results.details.evidence import Evidence
@@ -101,10 +102,15 @@ class Entry:
     @property
     def duration_s(self) -> float:
         """The longest duration that the lines of a hint state, or 0."""
-        with suppress(ValueError):
-            return float(parse_duration(self.other))
-        return 0.0
+        return _read_seconds(self.other)
 
     def to_evidence(self, what: str) -> Evidence:
         """Return this line as evidence for a violation."""
         return Evidence(self.log.path, self.line, what)
+
+
+@lru_cache(maxsize=64)  # The longest duration of a burst is compared with that of each further line.
+def _read_seconds(text: str) -> float:
+    with suppress(ValueError):
+        return float(parse_duration(text))
+    return 0.0

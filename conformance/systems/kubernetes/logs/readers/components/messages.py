@@ -157,6 +157,8 @@ _PANICS = "panics"
 FATAL = "exits with a fatal error"
 _UNANSWERED = "(?:code = DeadlineExceeded|code = Unavailable|latest balancer error)"
 _NOT_ROUTINE = rf"(?!{_GAP}(?:cancell?ed|resource version))"
+_CACHER = rf"cacher \(\S{{1,255}}\): unexpected ListAndWatch error(?=: (?!{_GAP}webhook){_NOT_ROUTINE})"
+"""An API server logs this every second while it cannot read a resource. A failing conversion webhook is another program."""
 _NO_STORE = "gets no response from etcd"
 _NO_HEARTBEAT = "cannot renew its heartbeat"
 OF_K3S = r'(?:(?:k3s|rke2)[\w-]{0,16}\[\d{1,10}\]: time="[\dT:.-]{19,29}|(?<!\]: )time="[\dT:-]{19})(?:Z|[+-][\d:]{5})" level='
@@ -178,6 +180,7 @@ BUNDLE = "k3s or RKE2"
 MINIKUBE = "minikube start"
 REPORTS = "is reported to have exited"
 FAILS_TO_START = "fails to start"
+FAILS_TO_READ = "cannot read a resource from its storage"
 NO_LEADER = "reports that there is no leader"
 IS_REMOVED = "reports that a member was removed from the cluster"
 REPAIRS_LOG = "repairs its write-ahead log, whose last write was incomplete"
@@ -358,8 +361,9 @@ PATTERNS = (
     _pattern(Kind.DRAINS, "Shutting down kubernetes service endpoint reconciler"),
     _pattern(Kind.STORE_ERROR, "unary invoker failed", f"retrying of unary invoker failed(?={_GAP}{_UNANSWERED})", _NO_STORE),
     *map(_match_error, KNOWN_ERRORS),
+    _pattern(Kind.ERROR, "ailed to list ", _CACHER, FAILS_TO_READ),
     # Each API server has these kinds, so any error is one of the server or of the way to it.
-    _pattern(Kind.ERROR, "ailed to list *", rf"ailed to list \*v1\.(?:Pod|Node|Service)(?=: {_NOT_ROUTINE})", "cannot list"),
+    _pattern(Kind.ERROR, "ailed to list ", rf"ailed to list \*v1\.(?:Pod|Node|Service)(?=: {_NOT_ROUTINE})", "cannot list"),
     *[_pattern(Kind.PRINTS, words, PRINTED) for words in ("Error: ", "exec /", "exec user process")],
 )
 _KEYWORDS = tuple({pattern.keyword: None for pattern in PATTERNS})
