@@ -1,0 +1,231 @@
+"""`conform store`, `apiserver`, `cluster` and `elector`, on the reference behind a proxy, or in virtual time."""
+
+import gzip
+import json
+from contextlib import chdir
+from dataclasses import replace
+from types import SimpleNamespace
+
+from kubeproof.conformance.conform.apiserver import campaign, hazards, load, reads
+from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
+from kubeproof.conformance.conform.store import probe, progress
+from kubeproof.conformance.record.etcd import endpoint
+from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, Failed
+from tests.conformance.conform import store_faults, test_store
+from tests.conformance.conform.apiserver import test_assessment
+from tests.conformance.conform.apiserver.front import Bug, run_front
+from tests.conformance.conform.cluster import served as clusters
+from tests.conformance.conform.cluster.checker import test_races
+from tests.conformance.conform.elector.simulated import run_planted
+from tests.conformance.conform.elector.test_campaigns import MISTAKES as TRAITS
+from tests.conformance.serve.server import served
+from tests.demands.table import Case
+from tests.laws.rows.histories import format_lines
+from tests.laws.table import ACCEPTED, HAZARD, KNOWN_FLAW, Adding, Excusing, Way, extend, open_patch
+
+
+class UpdateTimesOut(store_faults.Proxy):
+    row = "update"
+
+    def txn(self, request):
+        if b"/update/" in request.compare[0].key:
+            raise Failed(DEADLINE_EXCEEDED, "Deadline Exceeded")
+        return super().txn(request)
+
+
+PROXIES = {
+    "count_only": test_store.CountOnlyIsZero,
+    "counts": test_store.CountsOnlyPages,
+    "update": UpdateTimesOut,
+    "create": store_faults.CreationOverwrites,
+    "progress_requested": store_faults.OldVersion,
+}
+"""A proxy that passes requests on comes before the others with the same method."""
+
+
+def serve_store(_, servers):
+    return servers.enter_context(test_store.serving())
+
+
+def plant_store(url, names, only=PROXIES):
+    proxy = type("Planted", (*(own for name, own in PROXIES.items() if name in names), store_faults.Proxy), {})
+
+    def prepare(_, servers):
+        patch = open_patch(servers)
+        patch.setattr(endpoint, "connect", lambda *_: proxy(url.removeprefix("http://"), proxy.timeout_s))
+        patch.setattr(probe, "REPETITION_PAUSE_S", 0)
+        patch.setattr(progress, "WRITES", 5)
+
+    return Case(f"conform store --endpoint {url} --duration 0 --only '^({'|'.join(only)})$'", prepare=prepare)
+
+
+IGNORED = {"dry runs": "dryRun=All", "label selectors": "labelSelector=[^& ]*", "field selectors": "fieldSelector=[^& ]*"}
+"""What a server omits from requests."""
+WITHOUT_WATCHES = Bug(rejected="watch", status=405)
+"""Most of a test's time goes into them."""
+
+
+def serve_api(folder, servers):
+    return servers.enter_context(served(folder, "--api-only"))
+
+
+def front(server, bug, options):
+    def prepare(folder, servers):
+        patch = open_patch(servers)
+        patch.setattr(campaign.Testbed, "remove_namespaces", lambda _: [])  # The server ends with the test.
+        patch.setattr(load, "TICK_S", 0.1)
+        patch.setattr(reads, "SCOPES", reads.SCOPES[:1])
+        servers.enter_context(run_front(server, bug, folder / "front"))
+
+    return Case(
+        f"conform apiserver --kubeconfig front --context front --duration 0 --seed 1 --no-races {options}", prepare=prepare
+    )
+
+
+def plant_api(server, names):
+    pattern = "|".join(IGNORED.get(name, "^$") for name in names)
+    return front(server, WITHOUT_WATCHES._replace(pattern=pattern), "--resource configmaps")
+
+
+def plant_old_etcd(server, names):
+    """Return a test to whose record a watch is added that an old etcd lets fail."""
+    case = plant_api(server, names)
+
+    def run_with_flaw(*arguments):
+        record = campaign.run_campaign(*arguments)
+        test_assessment.fail_watch(record, fits=True)
+        if "another error of a watch" in names:
+            test_assessment.fail_watch(record, fits=False)
+        return record
+
+    def excuse(finding, record):
+        return hazards.excuse_old_etcd(finding, replace(record, cluster=SimpleNamespace(etcd=SimpleNamespace(version="3.5.12"))))
+
+    def prepare(folder, servers):
+        case.prepare(folder, servers)
+        patch = open_patch(servers)
+        patch.setattr("kubeproof.conformance.conform.apiserver.result.run_campaign", run_with_flaw)
+        patch.setattr("kubeproof.conformance.conform.apiserver.guarantees.excuse_old_etcd", excuse)
+
+    return case._replace(prepare=prepare)
+
+
+def place_resources(server, names, _):
+    bug = WITHOUT_WATCHES._replace(pattern=r"(/configmaps\S*)dryRun=All", replacement=r"\1")
+    return front(server, bug, " ".join(f"--resource {name}" for name in names))
+
+
+REPLACEMENTS = {"the image": (b"web:1", b"web:0"), "the policy": (b"IfNotPresent", b"Always")}
+PLANS = {
+    "scaling.yaml": clusters.SCALING,
+    "other.yaml": clusters.SCALING.replace("web", "shop"),
+}
+
+
+def plant_cluster(names, plans=("scaling.yaml",)):
+    def change_pods(request):
+        if request.method == "POST" and request.path.endswith("/pods"):
+            for name in names:
+                request = request._replace(body=request.body.replace(*REPLACEMENTS[name]))
+        return request
+
+    def prepare(folder, servers):
+        survey = Survey(frozenset(load_probes()), confines_pods=True)  # A real one costs more than a small plan.
+        open_patch(servers).setattr("kubeproof.conformance.conform.cluster.campaign.survey_cluster", lambda *_: survey)
+        servers.enter_context(chdir(folder))
+        servers.enter_context(clusters.serving(change_pods))
+
+    options = f"--kubeconfig config --no-shrink --patience {clusters.PATIENT_S}"
+    return Case(f"conform cluster {options} {' '.join(plans)}", files=PLANS, prepare=prepare)
+
+
+def place_plans(names, _):
+    return plant_cluster(["the image"] * ("scaling.yaml" in names), names)
+
+
+def run_elector(traits, tests):
+    def check(_subject, plan, *_):
+        return run_planted(" ".join(plan.command[1:]), plan.only.pattern, forbidden=plan.forbidden)
+
+    def prepare(_, servers):
+        open_patch(servers).setattr("kubeproof.conformance.conform.elector.result.check_elector", check)
+
+    return Case(f"conform elector --only '^({'|'.join(tests)})$' -- ./driver {' '.join(traits)}", prepare=prepare)
+
+
+ELECTORS = ["no-timeout", "ignores-successor", "stale-release", "remote-clock", "needs-fields"]
+
+
+def plant_elector(names):
+    return run_elector([name for name in names if name in TRAITS], [TRAITS[name][0] for name in ELECTORS])
+
+
+def place_tests(names, _):
+    return run_elector([name for name in names if name in TRAITS], [TRAITS.get(name, [name])[0] for name in names])
+
+
+def plant_recorded_cluster(names):
+    header, *events = map(json.loads, gzip.decompress(test_races.RUN.read_bytes()).splitlines())
+    if "a second slice" in names:
+        at = next(at for at, event in enumerate(events) if _is_released_slice(event["args"].get("object", {})))
+        lines = [(event["action"], event["args"]) for event in events]
+        test_races.leave_a_second_slice(lines, at)
+        events.insert(at - 1, events[at + 1] | {"args": lines[at - 1][1]})
+    return Case("check run", files={"run": format_lines(header, *events)})
+
+
+def _is_released_slice(value):
+    return "addressType" in value and "ownerReferences" not in value["metadata"]
+
+
+OLDER_RELEASE = Way(lambda case, _: extend(case, "--release 1.31"))
+EXCUSES = {
+    "conform store --accepted": Excusing(
+        plant_store, ["counts"], PROXIES, ACCEPTED, ("conform/store/campaign.py", "conform/store/result.py"), serve=serve_store
+    ),
+    "conform store: an older release": Excusing(
+        plant_store, ["progress_requested"], PROXIES, OLDER_RELEASE, ("conform/store/progress.py",), draws=2, serve=serve_store
+    ),
+    "conform apiserver --accepted": Excusing(
+        plant_api, ["dry runs"], IGNORED, ACCEPTED, ("conform/apiserver/guarantees.py",), draws=0, serve=serve_api
+    ),
+    "conform apiserver --forbid": Excusing(
+        plant_old_etcd,
+        [hazards.FAILS_WATCHES],
+        ["another error of a watch", *IGNORED],
+        HAZARD,
+        ("conform/apiserver/hazards.py",),
+        draws=0,
+        serve=serve_api,
+    ),
+    "conform cluster --accepted": Excusing(
+        plant_cluster,
+        REPLACEMENTS,
+        REPLACEMENTS,
+        ACCEPTED,
+        tuple(f"conform/cluster/{name}.py" for name in ("campaign", "result", "subjects")),
+        draws=1,
+    ),
+    "check: known flaws in a Run of conform cluster": Excusing(
+        plant_recorded_cluster,
+        ["owners_wait_for_dependents"],
+        ["a second slice"],
+        KNOWN_FLAW,
+        ("conform/cluster/checker/checking.py",),
+        draws=1,
+    ),
+    "conform elector --accepted": Excusing(plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py",), draws=2),
+    "conform elector --forbid": Excusing(plant_elector, ["deleted_lock", "paused_leader"], ELECTORS, HAZARD, draws=2),
+}
+ADDITIONS = {
+    "conform store": Adding(
+        lambda url, names, _: plant_store(url, names, names),
+        ["counts", "create"],
+        ["update"],
+        ["keys_only", "delete"],
+        serve=serve_store,
+    ),
+    "conform apiserver": Adding(place_resources, ["configmaps"], [], ["secrets"], draws=1, serve=serve_api),
+    "conform cluster": Adding(place_plans, ["scaling.yaml"], [], ["other.yaml"], draws=1),
+    "conform elector": Adding(place_tests, ELECTORS, [], ["create", "renew"]),
+}

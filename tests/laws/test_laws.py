@@ -1,0 +1,91 @@
+"""An excuse hides no other mistake, and healthy input hides no other input. This goes through all commands and excuses."""
+
+from contextlib import ExitStack
+
+import pytest
+
+from kubeproof.conformance.run.results import decision
+from tests.demands.declarations import list_commands
+from tests.demands.table import SameAs, collect_rows
+from tests.laws.declarations import list_excusing_modules, list_excusing_options, makes_excuse
+from tests.laws.laws import LawBroken, check_addition, check_excuse
+from tests.laws.table import Adding, Excusing
+
+EXCUSES = collect_rows("laws", "EXCUSES")
+ADDITIONS = collect_rows("laws", "ADDITIONS")
+FURTHER_DRAWS = 40
+
+
+def collect_declared(rows):
+    return {name.partition(":")[0] for name in rows}
+
+
+def make_parameters(rows):
+    for name, row in rows.items():
+        if isinstance(row, Adding | Excusing):
+            id_ = "-".join(name.replace(":", "").split())
+            if row.draws:
+                yield pytest.param(row, row.draws, id=id_)
+            yield pytest.param(row, FURTHER_DRAWS, id=f"{id_}-further", marks=pytest.mark.slow)
+
+
+@pytest.fixture
+def servers(tmp_path, monkeypatch):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))  # A failed command keeps its evidence there.
+    with ExitStack() as stack:
+        yield stack
+
+
+def test_each_excusing_option_and_key_has_a_row():
+    assert collect_declared(EXCUSES) - {*list_commands()} == {*list_excusing_options()}
+
+
+def test_each_module_that_makes_an_excuse_has_a_row():
+    covered = {module for row in EXCUSES.values() if not isinstance(row, SameAs) for module in row.modules}
+    assert covered == {*list_excusing_modules()}
+
+
+@pytest.mark.parametrize(
+    ("source", "is_excusing"),
+    [
+        ("FLAW = Excuse(", True),
+        ("account.excused.add(subject)", True),
+        ("from kubeproof.conformance.run.results.findings import accept\nreturn accept(finding, name)", True),
+        ("from kubeproof.conformance.run.results.findings import Finding\nlistener.accept()", False),
+    ],
+)
+def test_a_new_excuse_is_found_in_its_source(source, is_excusing):
+    assert makes_excuse(source) == is_excusing
+
+
+def test_another_spelling_leads_to_a_row():
+    checked = collect_declared(name for name, row in EXCUSES.items() if isinstance(row, Excusing))
+    assert {row.name for row in EXCUSES.values() if isinstance(row, SameAs)} <= checked
+
+
+def test_each_command_has_an_addition_that_runs_in_ci():
+    assert collect_declared(name for name, row in ADDITIONS.items() if row.draws) == {*list_commands()}
+
+
+@pytest.mark.parametrize(("row", "draws"), [*make_parameters(EXCUSES)])
+def test_an_excuse_hides_no_other_mistake(row, draws, tmp_path, servers):
+    check_excuse(row, draws, tmp_path, servers)
+
+
+@pytest.mark.parametrize(("row", "draws"), [*make_parameters(ADDITIONS)])
+def test_healthy_input_hides_no_other_input(row, draws, tmp_path, servers):
+    check_addition(row, draws, tmp_path, servers)
+
+
+def test_the_first_law_notices_a_key_for_a_whole_property(tmp_path, servers, monkeypatch):
+    monkeypatch.setattr("kubeproof.conformance.check.check.make_key", lambda finding: finding.property)
+    row = EXCUSES["check --accepted: audit logs"]
+    with pytest.raises(LawBroken):
+        check_excuse(row, row.draws, tmp_path, servers)
+
+
+def test_the_second_law_notices_a_pass_without_a_denominator(tmp_path, servers, monkeypatch):
+    monkeypatch.setattr(decision, "make_gaps", lambda _: ())
+    row = ADDITIONS["check: groups of Raft"]
+    with pytest.raises(LawBroken):
+        check_addition(row, row.draws, tmp_path, servers)
