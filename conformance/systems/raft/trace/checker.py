@@ -208,6 +208,7 @@ def _handle_ready(cluster: Cluster, node: Node, event: events.Ready) -> None:
 def _apply_conf_change(cluster: Cluster, node: Node, event: events.ApplyConfChange) -> None:
     membership.require_ids(event.args.voters)
     if node.starting:
+        node.reports_stored_membership = True
         membership.start_with(cluster, node, event.args)
         return
     if membership.is_bootstrapping(node, event):

@@ -102,6 +102,7 @@ class Node(Replica):
         "outgoing_options",
         "peers_to_add",
         "pending",
+        "reports_stored_membership",
         "starting",
         "storage",
         "unapplied",
@@ -120,6 +121,8 @@ class Node(Replica):
         self.starting = True
         # Whether no event has yet shown the membership that it has started with, or that a restored snapshot has given it.
         self.awaits_membership = True
+        # Whether its start has reported that membership as a change, as the library's own instrumentation does.
+        self.reports_stored_membership = False
         # After a change was applied: the possible pairs of its log position and the outgoing half. The next event decides.
         self.outgoing_options: tuple[tuple[int, Voters], ...] = ()
         # The request being handled, to check its response. It is also `pending` if the node must first become follower.

@@ -259,6 +259,8 @@ def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
     index = offered.last
     commit_fits = state is None or state.commit is None or state.commit == index
     shows_restored = state is not None and state.commit == state.last_index == index
+    if node.reports_stored_membership and node.log.last == index:
+        shows_restored = False  # It would report a restore, so it has committed its own conflicting entries.
     if node.log.has_prefix(offered):
         if commit_fits:
             node.commit = index

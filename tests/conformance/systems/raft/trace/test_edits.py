@@ -111,6 +111,22 @@ def member_is_far_behind(script: Script) -> None:
     script.settle(*THREE)
 
 
+def snapshot_replaces_as_long_a_log(script: Script) -> None:
+    """Member 1 has two entries that were never committed, and gets a snapshot of two others."""
+    script.cluster.bootstrap(THREE)
+    script.elect(1, THREE)
+    for payload in (b"a", b"b"):
+        script.member(1).propose(payload)
+        script.drop()
+    script.elect(2, (2, 3))
+    script.member(2).propose(b"c")
+    script.settle(2, 3)
+    script.drop()
+    script.member(2).compact()
+    script.tick(2, 1)
+    script.settle(*THREE)
+
+
 def vote_is_not_written(script: Script) -> None:
     """Member 3 crashes before its vote for member 2 is written; the answer never leaves."""
     script.cluster.bootstrap(THREE)
@@ -580,6 +596,13 @@ def a_snapshot_of_entries_that_are_not_committed(lines: Lines) -> int:
     return change_message(lines, at, entries=lines[at]["event"]["state"]["commit"] + 1)
 
 
+@breaks("commit_quorum", of_script(snapshot_replaces_as_long_a_log, 0))
+def a_snapshot_commits_other_entries_in_place_of_replacing_them(lines: Lines) -> int:
+    received = find(lines, "ReceiveAppendEntriesRequest", "1", where=of_type("MsgSnap"))
+    del lines[find(lines, "ApplyConfChange", "1", received)]
+    return find_next(lines, "1", received) + 1
+
+
 @breaks("state_machine_safety", joining)
 def a_node_starts_with_entries_that_were_never_committed(lines: Lines) -> int:
     at = find(lines, "InitState", "4")
@@ -811,7 +834,17 @@ def test_every_property_that_shows_has_its_edits() -> None:
 
 @pytest.mark.parametrize("keep_entries", [0, 10])
 @pytest.mark.parametrize(
-    "steps", [two_leaders, five_vote, append_is_lost, member_joins, member_is_far_behind, vote_is_not_written, vote_comes_late]
+    "steps",
+    [
+        two_leaders,
+        five_vote,
+        append_is_lost,
+        member_joins,
+        member_is_far_behind,
+        snapshot_replaces_as_long_a_log,
+        vote_is_not_written,
+        vote_comes_late,
+    ],
 )
 def test_the_traces_hold_before_they_are_edited(steps: Steps, keep_entries: int, tmp_path: Path) -> None:
     result = check_file(write_trace(tmp_path / "trace.ndjson", scripted(steps, keep_entries)), None, Limits())
