@@ -7,7 +7,7 @@ formulas: `& | ~ >>` (implication), `== !=`, and `< <= > >=` for ordered sorts. 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from typing import Any, ClassVar
+from typing import Any, ClassVar, TypeGuard
 
 from kubeproof.models.logic.signatures import read_parameters
 
@@ -113,7 +113,7 @@ class Integer(Real):
     __slots__ = ()
 
 
-def is_sort(value: object) -> bool:
+def is_sort(value: object) -> TypeGuard[type[Element]]:
     """Whether the value is a sort."""
     return isinstance(value, type) and issubclass(value, Element)
 
