@@ -40,7 +40,6 @@ DEMANDS = {
     "two_leaders": "",
     "an invariant": f"--always {searches.NO_PODS}",
     "a goal": f"--eventually {searches.NO_PODS.replace('few', 'none')}",
-    "another hazard": "--forbid more_pods",
 }
 
 
@@ -77,7 +76,7 @@ EXCUSES = {
     "description ignore": Excusing(plant_unread, UNREAD, OUTAGES, list_under("ignore"), draws=2),
     "failover --forbid": Excusing(search(searches.SEARCH), ["two_leaders"], DEMANDS, HAZARD, draws=1),
     "explore --forbid: a failover": Excusing(
-        search(f"{searches.EXPLORE} fault=pause"), ["two_leaders"], DEMANDS, HAZARD, draws=0
+        search(f"{searches.EXPLORE} fault=pause"), ["two_leaders"], DEMANDS, HAZARD, draws=2
     ),
     "explore --forbid: a sweep": Excusing(plant_losses, ["stranded_pod"], LOSSES, HAZARD, ("sweep/hazards.py",), draws=0),
     "scenario forbid": SameAs("explore --forbid"),

@@ -181,7 +181,13 @@ def _is_released_slice(value):
 OLDER_RELEASE = Way(lambda case, _: extend(case, "--release 1.31"))
 EXCUSES = {
     "conform store --accepted": Excusing(
-        plant_store, ["counts"], PROXIES, ACCEPTED, ("conform/store/campaign.py", "conform/store/result.py"), serve=serve_store
+        plant_store,
+        ["counts"],
+        PROXIES,
+        ACCEPTED,
+        ("conform/store/campaign.py", "conform/store/result.py"),
+        draws=2,
+        serve=serve_store,
     ),
     "conform store: an older release": Excusing(
         plant_store, ["progress_requested"], PROXIES, OLDER_RELEASE, ("conform/store/progress.py",), draws=2, serve=serve_store
@@ -214,8 +220,8 @@ EXCUSES = {
         ("conform/cluster/checker/checking.py",),
         draws=1,
     ),
-    "conform elector --accepted": Excusing(plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py",), draws=2),
-    "conform elector --forbid": Excusing(plant_elector, ["deleted_lock", "paused_leader"], ELECTORS, HAZARD, draws=2),
+    "conform elector --accepted": Excusing(plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py",), draws=1),
+    "conform elector --forbid": Excusing(plant_elector, ["deleted_lock", "paused_leader"], ELECTORS, HAZARD, draws=1),
 }
 ADDITIONS = {
     "conform store": Adding(
