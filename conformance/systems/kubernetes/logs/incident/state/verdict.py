@@ -3,7 +3,7 @@
 No finite log can show that a cluster never recovers. So an outage that continues is a gap, and never a violation.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from kubeproof.conformance.run.reading.format import TraceFinding
 from kubeproof.conformance.run.results.decision import Account
@@ -61,6 +61,7 @@ def account_for_state(
     `unsettled` and `witnesses` are those of the State.
     """
     failing = [[period for period in (outage.main, *outage.others) if period.is_open] for outage in outages]
+    lasting: list[tuple[str, list[Period], Callable[[Period, str], str]]]
     lasting = [(RECOVERS, parts, describe_period) for parts in failing if parts]
     shutdown = find_shutdown(periods)
     for period in unsettled:
