@@ -18,6 +18,7 @@ from pathlib import Path
 from msgspec import UNSET, structs
 
 from kubeproof.conformance.catalogue import load_formats
+from kubeproof.conformance.check.other_formats import OtherFormats
 from kubeproof.conformance.check.skipped import list_skipped_files
 from kubeproof.conformance.check.unread_lines import (
     add_unread_lines,
@@ -146,7 +147,7 @@ def check_file(
                     raise _reject_model(path, folder.name, of_history)
                 folder = folder.with_model(of_history)
             _require_applicable(path, folder, options)
-            return folder.name, partial(_check_folder, folder, Path(path), limits, options)
+            return folder.name, partial(_check_folder, folder, Path(path), format_, limits, options)
         row, first, blocks = recognised
         _require_applicable(path, row, options)
         if release is not None:
@@ -170,31 +171,55 @@ def check_file(
     return replace(result, used=result.used | used)
 
 
-def _check_folder(row: FolderFormat, folder: Path, limits: Limits, options: LogOptions) -> CheckedTrace:
+def _check_folder(row: FolderFormat, folder: Path, format_: str | None, limits: Limits, options: LogOptions) -> CheckedTrace:
     root = find_root(folder)
     archive = get_archive(root)
     # Only logs can be checked in part. A client history that lacks a client would seem to be wrong.
     if archive and archive.damage and not row.takes_damage:
         raise InvalidInput(str(archive.path), None, archive.damage)
-    if row.merge_logs:
-        return _name_skipped(row.merge_logs([Recording(str(root), iter(()))], limits, options), [folder])
-    return _name_skipped(row.judge(root, limits), [folder])
+    trace = row.merge_logs([Recording(str(root), iter(()))], limits, options) if row.merge_logs else row.judge(root, limits)
+    return _account_for_rest(trace, row, [folder], format_, limits)
 
 
-def _check_together(row: WholeFormat, inputs: Sequence[Recording], limits: Limits, options: LogOptions) -> CheckedTrace:
+def _check_together(
+    row: WholeFormat, inputs: Sequence[Recording], format_: str | None, limits: Limits, options: LogOptions
+) -> CheckedTrace:
     assert row.merge is not None
     folders = [Path(path) for path, _ in inputs if is_folder(Path(path))]
-    if row.merge_logs:
-        return _name_skipped(row.merge_logs(inputs, limits, options), folders)
-    return _name_skipped(row.merge(inputs, limits), folders)
+    trace = row.merge_logs(inputs, limits, options) if row.merge_logs else row.merge(inputs, limits)
+    return _account_for_rest(trace, row, folders, format_, limits) if folders else trace
 
 
-def _name_skipped(trace: CheckedTrace, folders: Sequence[Path]) -> CheckedTrace:
-    if not folders:
-        return trace
-    skipped = [name for folder in folders for name in list_skipped_files(find_root(folder), trace.files)]
+def _account_for_rest(
+    trace: CheckedTrace, row: FolderFormat | WholeFormat, folders: Sequence[Path], format_: str | None, limits: Limits
+) -> CheckedTrace:
+    """Add the files of other formats as subjects, unless the user has chosen a format, and name the skipped files."""
+    roots = [*map(find_root, folders)]
+    others = OtherFormats(
+        row, trace.files, limits, lambda path: _recognise(path, None, limits)[0], partial(_check_within_folder, limits=limits)
+    )
+    try:
+        for root in roots if format_ is None else ():
+            others.search(root)
+    except INTERRUPTIONS as interruption:
+        others.account.gaps.append(make_gap(interruption))
+    trace.account.extend(others.account)
+    recognised = [*trace.files, *(subject.name for subject in others.account.demands)]
+    skipped = [name for root in roots for name in list_skipped_files(root, recognised)]
     skipped += trace.details.skipped_files or ()
     return trace._replace(details=trace.details | CheckDetails(skipped_files=skipped))
+
+
+def _check_within_folder(path: str, limits: Limits) -> Result:
+    """Check a file without options, while the archives around it stay open."""
+    row, first, blocks = _recognise(path, None, limits)
+    open_: Open = (
+        partial(row.judge, path, blocks, limits)
+        if isinstance(row, WholeFormat)
+        else partial(_open_trace, row, path, first, blocks, limits)
+    )
+    with UnreadKeys().collect(), SkippedLines().collect():
+        return _reach_verdict(path, None, lambda: (row.name, open_), limits, all_violations=False)
 
 
 def _require_applicable(path: str, row: AnyFormat, options: LogOptions) -> None:
@@ -291,7 +316,7 @@ def check_merged(
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
             return row.name, partial(row.merge_with_skew, recordings, limits, clock_skew)
         if isinstance(row, WholeFormat):
-            return row.name, partial(_check_together, row, recordings, limits, options)
+            return row.name, partial(_check_together, row, recordings, format_, limits, options)
         merged = row.merge(recordings, limits)
         if isinstance(merged, OpenedTrace):
             places.append(merged.place)
@@ -320,6 +345,7 @@ def check_input(
     all_violations: bool = False,
 ) -> Result:
     """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
+    OPEN_ARCHIVES.clear()
     unread = UnreadKeys()
     skipped = SkippedLines()
     with unread.collect(), skipped.collect():
@@ -337,7 +363,6 @@ def _reach_verdict(
     subject: str, format_: str | None, detect: Callable[[], tuple[str, Open]], limits: Limits, *, all_violations: bool
 ) -> Result:
     started = time.perf_counter()
-    OPEN_ARCHIVES.clear()
     details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
     try:
         limits.check()

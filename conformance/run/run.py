@@ -202,4 +202,5 @@ def make_run_format(
         except ValueError, RecursionError:
             return False
 
-    return Format("run", recognises, open_, f'"kubeproof":"run" (the header of a Run of {system})', RUN_SIGNATURE, system)
+    begins = f'"kubeproof":"run" (the header of a Run of {system})'
+    return Format("run", recognises, open_, begins, RUN_SIGNATURE, system, marks=(b'"kubeproof"',))

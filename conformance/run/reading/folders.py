@@ -30,6 +30,11 @@ def list_files(folder: Path) -> list[Path]:
     return sorted(path for path in paths if os.path.isfile(path) and not is_by_product(path))
 
 
+def list_visible_files(folder: Path) -> list[Path]:
+    """Return the files of `list_files` that are in no hidden subfolder."""
+    return [path for path in list_files(folder) if not any(name.startswith(".") for name in path.relative_to(folder).parts[:-1])]
+
+
 def find_paths(folder: Path, pattern: str) -> list[Path]:
     """Return the files and folders that match a pattern such as `client-*/watch.json`, sorted."""
     archive = get_archive(folder)

@@ -145,6 +145,10 @@ class Format(NamedTuple):
     make_certain_checker: Callable[[], Checker] | None = None
     """Returns a checker of only those violations that no unread line can explain."""
     relate: Relate | None = None
+    marks: Sequence[bytes] = (b"",)
+    """Each file of this format has one of them, apart from backslashes. They spare the other files of a folder a search."""
+    resembles_dumps: bool = False
+    """Whether it also recognises files of support bundles that nobody means to check."""
 
 
 Announce = Callable[["CheckedTrace"], None]
@@ -277,6 +281,8 @@ class WholeFormat(NamedTuple):
     accepts_file: Callable[[str, bytes], bool] = lambda _path, _text: False
     """Whether a file that no format accepts has this one, by its path and its text."""
     relate: Relate | None = None
+    marks: Sequence[bytes] = (b"",)
+    resembles_dumps: bool = False
 
 
 class FolderFormat(NamedTuple):
@@ -290,6 +296,8 @@ class FolderFormat(NamedTuple):
     with_model: Callable[[HistoryOptions], FolderFormat] | None = None
     takes_damage: bool = False
     """Whether it checks what is left of a damaged archive, and reports the rest as a gap."""
+    list_by_products: Callable[[Path], Iterable[Path]] = lambda _: ()
+    """Returns the files and subfolders that the recorder leaves beside its input. They are no inputs of other formats."""
 
 
 AnyFormat = Format | WholeFormat | FolderFormat

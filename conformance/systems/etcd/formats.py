@@ -7,6 +7,7 @@ does not load them all.
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
@@ -85,11 +86,18 @@ def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> 
     raise InvalidInput(path, 1, "expected the folder of the report, which has the operations of all clients, got those of one")
 
 
+_make_etcdctl_format = partial(WholeFormat, "etcdctl", marks=(b'"cluster_id"', b'"Endpoint"'), resembles_dumps=True)
 FORMATS = (
-    WholeFormat("etcd-report", _is_operation, _reject_operations, '"ClientId" (a part of a report, which is a folder)'),
-    WholeFormat("etcdctl", lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)'),
-    WholeFormat("etcdctl", lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
-    WholeFormat("etcdctl", _is_response, _check_responses, '"cluster_id" (output of etcdctl -w json)'),
+    WholeFormat(
+        "etcd-report",
+        _is_operation,
+        _reject_operations,
+        '"ClientId" (a part of a report, which is a folder)',
+        marks=(b'{"ClientId":',),
+    ),
+    _make_etcdctl_format(lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)'),
+    _make_etcdctl_format(lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
+    _make_etcdctl_format(_is_response, _check_responses, '"cluster_id" (output of etcdctl -w json)'),
     make_run_format("etcd", _check_run),
     FolderFormat("etcd-report", _is_report, _check_report, "client-*/operations.json (a report of etcd's robustness tests)"),
 )

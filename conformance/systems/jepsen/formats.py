@@ -19,12 +19,13 @@ from kubeproof.conformance.run.reading.event_lines import extract_whole_events
 from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, HistoryOptions, WholeFormat
 from kubeproof.conformance.run.reading.log_lines import decode_object, list_unwrappings
 from kubeproof.conformance.run.reading.signatures import Signature
-from kubeproof.conformance.systems.jepsen.store import find_histories
+from kubeproof.conformance.systems.jepsen.store import find_histories, list_by_products
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.jepsen.entries import Entry
 
 _JSON_ENTRY = Signature(("process", "type"), ("type", "f", "value"))
+_MARKS = (b":invoke", b'"invoke"')
 _ARRAY_OR_INDENTED = re.compile(r"\s*(?:\[\s*[{\]]|\{[^\n]*(?<![}\s])\s*\n\s)")
 
 
@@ -39,7 +40,7 @@ def _check_file(
 
 def _make_format(name: str, recognises: Callable[[bytes], bool], read: Any, begins: str, **more: Any) -> WholeFormat:
     def bind_model(options: HistoryOptions) -> WholeFormat:
-        return WholeFormat(name, recognises, partial(_check_file, read, options), begins, bind_model, **more)
+        return WholeFormat(name, recognises, partial(_check_file, read, options), begins, bind_model, marks=_MARKS, **more)
 
     return bind_model(HistoryOptions())
 
@@ -52,7 +53,12 @@ def _make_store_format(options: HistoryOptions) -> FolderFormat:
 
     contains = "history.edn (a store of Jepsen or Maelstrom)"
     return FolderFormat(
-        "jepsen-store", lambda folder, _: bool(find_histories(folder)), check, contains, with_model=_make_store_format
+        "jepsen-store",
+        lambda folder, _: bool(find_histories(folder)),
+        check,
+        contains,
+        with_model=_make_store_format,
+        list_by_products=list_by_products,
     )
 
 

@@ -4,14 +4,18 @@
 """
 
 import os
+from collections.abc import Iterator
 from pathlib import Path
 
-from kubeproof.conformance.run.reading.folders import find_paths
+from kubeproof.conformance.run.reading.folders import find_paths, is_folder
 from kubeproof.conformance.run.reading.ndjson import is_regular_file
 
 NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
 LOG = "jepsen.log"
 """Jepsen writes it from the start of a test on, and the history only at the end."""
+RESULTS = "results.edn"
+COPIES = (*NAMES, "history.txt", LOG, RESULTS, "*.html", "*.svg", "independent")
+"""What repeats the operations of a test's history."""
 
 
 def find_histories(folder: Path) -> list[Path]:
@@ -25,6 +29,14 @@ def find_histories(folder: Path) -> list[Path]:
 def find_unfinished_tests(folder: Path) -> list[Path]:
     """Return the folders of the tests that have started, but have left no history."""
     return [test for test in _list_tests(folder) if not _find_history(test) and any(find_paths(test, LOG))]
+
+
+def list_by_products(folder: Path) -> Iterator[Path]:
+    """Yield the copies of each history, and the subfolders in which Jepsen has saved the logs of nodes under its faults."""
+    for test in _list_tests(folder):
+        yield from (path for pattern in COPIES for path in find_paths(test, pattern))
+        if find_paths(test, LOG) or find_paths(test, RESULTS):
+            yield from filter(is_folder, find_paths(test, "*"))
 
 
 def _list_tests(folder: Path) -> list[Path]:

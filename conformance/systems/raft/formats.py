@@ -103,6 +103,7 @@ FORMATS = (
         ETCD_RAFT_SIGNATURE,
         merge=_merge_traces,
         make_certain_checker=_make_certain_checker,
+        marks=(b'"trace"',),
     ),
     Format(
         "raft-facts",
@@ -113,5 +114,6 @@ FORMATS = (
         merge=_check_facts,
         merge_with_skew=_check_facts,
         relate=_relate_facts,
+        marks=(b'"fact"',),
     ),
 )

@@ -36,4 +36,7 @@ def _is_first(line: bytes) -> bool:
 
 
 _SIGNATURE = Signature(("i", "op"), ("i", "do"), ("case", "steps"), ("meta", "server"), others=("req", "resp"))
-FORMATS = (Format("etcd-answers", _is_first, _open_answers, '"meta" or "case" (recorded answers of etcd)', _SIGNATURE),)
+_BEGINS = '"meta" or "case" (recorded answers of etcd)'
+FORMATS = (
+    Format("etcd-answers", _is_first, _open_answers, _BEGINS, _SIGNATURE, marks=(b'"meta"', b'"case"'), resembles_dumps=True),
+)

@@ -1,4 +1,4 @@
-"""The result for a folder names what was not checked."""
+"""The result for a folder names what was not checked, and no file of another format fails unnoticed."""
 
 import json
 from collections.abc import Mapping
@@ -11,7 +11,11 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
 from tests.conformance.check.screens import diagnose, format_result
+from tests.conformance.systems.etcd.test_members import status
 from tests.conformance.systems.jepsen.test_jepsen import TXN
+from tests.conformance.systems.jepsen.test_workloads import ACQUIRE, entries
+from tests.conformance.systems.kubernetes.logs.test_bundles import pack_zip
+from tests.conformance.systems.raft.facts import planted
 
 pytestmark = pytest.mark.fast
 
@@ -24,14 +28,27 @@ def pod(type_: str, version: int) -> str:
 WATCH = pod("ADDED", 7) + pod("MODIFIED", 9)
 ELECTOR = "I0102 03:04:05.000000 1 leaderelection.go:271] successfully acquired lease kube-system/kube-scheduler\n"
 HISTORY = TXN.format("[5]")
+TWO_HOLDERS = entries(ACQUIRE, ACQUIRE)
+TWO_LEADERS = "".join(json.dumps(fact) + "\n" for fact in planted.BUGS["two leaders"][1])
+ELECTED = "".join(json.dumps(fact) + "\n" for fact in planted.ELECTED)
+DIVERGED = json.dumps([status(1, 9, 5), status(2, 9, 4)])
+APART = json.dumps([status(1, 9, 5), status(2, 8, 5)])
+DUMPS = {
+    "etcd_info/endpoint_status.json": APART,
+    "members.json": '{"header":{"cluster_id":1,"member_id":2,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
+    "table.txt": "| ENDPOINT | ID |\n",
+    "cloud.json": '{\n "ClientId": "a",\n "Endpoint": "b"\n}\n',
+    "runtime.json": '{\n "Endpoint": "b"\n}\n',
+    "proxy.log": '{"meta":{"user":"a"},"text":"started"}\n',
+}
 
 
-def checked(folder: Path, files: Mapping[str, str]) -> Result:
+def checked(folder: Path, files: Mapping[str, str | bytes], verdict: Verdict = Verdict.HOLDS) -> Result:
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
+        (folder / name).write_bytes(text.encode() if isinstance(text, str) else text)
     result = check_file(str(folder), None, Limits())
-    assert result.verdict is Verdict.HOLDS
+    assert result.verdict is verdict, result.message
     return result
 
 
@@ -40,19 +57,51 @@ def checked(folder: Path, files: Mapping[str, str]) -> Result:
     [
         ({"pods.json": WATCH, "cp-1/scheduler.log": ELECTOR}, []),
         ({"pods.json": WATCH, "notes.txt": "nothing\n", "empty.log": ""}, ["empty.log", "notes.txt"]),
-        ({"cp-1/pods.json": WATCH, "cp-1/db": "\0\1", "jepsen/a/b/history.edn": HISTORY}, ["cp-1/db", "jepsen/"]),
+        ({"cp-1/pods.json": WATCH, "cp-1/db": "\0\1", "jepsen/a/b/history.edn": HISTORY}, ["cp-1/db"]),
         ({"pods.json": WATCH, ".old/pods.json": WATCH}, [".old/"]),
-        ({"history.edn": HISTORY, "pods.json": WATCH}, None),
+        ({"history.edn": HISTORY, "pods.json": WATCH}, []),
         ({"lock/1/history.edn": HISTORY, "lock/2/notes.txt": "nothing\n"}, ["lock/2/"]),
     ],
 )
-def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], skipped: list[str] | None) -> None:
+def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], skipped: list[str]) -> None:
     result = checked(tmp_path, files)
-    if skipped is None:  # one format judges a folder
-        skipped = ["pods.json" if result.details["format"] == "jepsen-store" else "history.edn"]
     assert result.details["skipped_files"] == skipped
     said = [line for line in diagnose(result).scope if "skipped," in line]
     assert said == [f"skipped, not recognised: {' and '.join(skipped)}"] * bool(skipped)
+
+
+@pytest.mark.parametrize(
+    ("files", "named"),
+    [
+        ({"a/b/lock.edn": TWO_HOLDERS}, "a/b/lock.edn"),
+        ({"cut.edn": TWO_HOLDERS[:-9]}, "cut.edn"),
+        ({"etcd_info/endpoint_status.json": DIVERGED}, "etcd_info/endpoint_status.json"),
+        ({"status.json": APART}, "status.json"),
+        ({"facts.log": TWO_LEADERS}, "facts.log"),
+        ({"mixed.log": ELECTOR + TWO_LEADERS}, "mixed.log"),
+        ({"1.log": ELECTED, "2.log": ELECTED}, "1.log in/2.log"),
+        ({"inner.zip": pack_zip({"lock.edn": TWO_HOLDERS, "notes": ""})}, "inner.zip/lock.edn"),
+        ({"history.edn": HISTORY, "lock.edn": TWO_HOLDERS}, "lock.edn"),
+        ({"history.edn": HISTORY, "pods.json": pod("ADDED", 9) + pod("MODIFIED", 7)}, "pods.json"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_a_file_of_another_format_must_pass(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, files: dict[str, str | bytes], named: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    result = checked(Path("in"), {"pods.json": WATCH} | files, Verdict.UNKNOWN)
+    assert f"`kubeproof check in/{named}`" in result.message
+    assert check_file("in", result.details["format"], Limits()).verdict is Verdict.HOLDS
+
+
+def test_the_dumps_of_a_bundle_give_no_alarm(tmp_path: Path) -> None:
+    checked(tmp_path, {"pods.json": WATCH, "facts.log": ELECTED, **DUMPS})
+
+
+def test_what_jepsen_leaves_beside_a_history_gives_no_alarm(tmp_path: Path) -> None:
+    copies = dict.fromkeys(("jepsen.log", "history.txt", "results.edn", "timeline.html"), TWO_HOLDERS)
+    checked(tmp_path, {"history.edn": HISTORY, "n1/scheduler.log": ELECTOR, "n2/scheduler.log": ELECTOR, **copies})
 
 
 def test_links_are_named_unless_they_lead_to_what_was_checked(tmp_path: Path) -> None:

@@ -83,6 +83,15 @@ MIXED = {
     "etcd.log": make_etcd_log(1),
 }
 
+
+def place_formats(names, placement):
+    """A folder without a log would be invalid, and a violation in another format is only `unknown` in it."""
+    place = place_files("check --jobs 1", MIXED)
+    if placement == "arguments" or len(names) == 1:
+        return place(names, "arguments")
+    return place([*dict.fromkeys([*names, "etcd.log"])], placement)
+
+
 EXCUSES = {
     "check --accepted: outages": Excusing(
         place_logs, [*OUTAGES][:3], OUTAGES, ACCEPTED, ("systems/kubernetes/logs/incident/state/verdict.py",)
@@ -103,9 +112,11 @@ ADDITIONS = {
         place_files("check --jobs 1", AUDITS), ["lost-update.log"], [], [*AUDITS][1:], ["file", "folder", "arguments"]
     ),
     "check: several formats": Adding(
-        place_files("check --jobs 1", MIXED),
+        place_formats,
         ["lost-update.log", "two-holders.edn", "diverged.json"],
         ["unread.edn", "apart.json"],
         ["updates.log", "once.edn", "two.json", "etcd.log"],
+        ["folder", "arguments"],
+        draws=12,
     ),
 }

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.archives import OPEN_ARCHIVES, get_archive
-from kubeproof.conformance.run.reading.folders import find_paths, find_root, list_files, measure_file
+from kubeproof.conformance.run.reading.folders import find_paths, find_root, list_visible_files, measure_file
 from kubeproof.conformance.run.reading.ndjson import SeveralFiles, count_newlines, read_chunks
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import Section, SplitText, has_sections
@@ -132,8 +132,7 @@ class Splitter:
         archive = get_archive(folder)
         if archive and archive.damage:
             yield _make_unread(InvalidInput(str(archive.path), None, archive.damage))
-        root = find_root(folder)
-        files = [path for path in list_files(root) if not _is_hidden(path.relative_to(root))]
+        files = list_visible_files(find_root(folder))
         self.copies |= self._find_copies(files)
         for path in files:
             try:
@@ -200,10 +199,6 @@ class Splitter:
 
 def _make_unread(error: InvalidInput) -> Part:
     return Part(error.args[0], lambda: iter(()), error=error, end_line=1, unread=Content.UNKNOWN)
-
-
-def _is_hidden(path: Path) -> bool:
-    return any(name.startswith(".") for name in path.parent.parts)
 
 
 def _is_binary(start: bytes) -> bool:

@@ -22,6 +22,7 @@ from kubeproof.impl.release import Release
 
 NAME = "kubernetes-answers"
 BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
+_MARKS = (NAME.encode(),)
 _SIGNATURE = Signature(
     *[("i", key) for key in ("method", "path", "answer")],
     *[("step", key) for key in ("request", "do", "write", "answer", "at_rest", "by")],
@@ -80,6 +81,7 @@ def make_answers_format(
         _SIGNATURE,
         remark=partial(describe_version_mismatch, release=release),
         with_release=partial(make_answers_format, part, open_),
+        marks=_MARKS,
     )
 
 
@@ -107,6 +109,6 @@ def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: 
 
 FORMATS = (
     make_run_format("apiserver", _open_run)._replace(open_with_lag=_open_run),
-    Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS, _SIGNATURE),
+    Format(NAME, make_header_matcher("storage"), _open_storage, BEGINS, _SIGNATURE, marks=_MARKS),
     make_answers_format("api", _open_api),
 )

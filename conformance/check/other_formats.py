@@ -1,0 +1,132 @@
+"""Accounts for the files of a folder that have another format than the one in which the folder is checked.
+
+Each is a subject of the claim, and is checked alone, as if the user had named it. Files that may have to be compared with each
+other are left to a command of their own. The dumps of a support bundle need not pass, but must show no violation.
+"""
+
+import os
+import shlex
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from itertools import islice
+from pathlib import Path
+
+from kubeproof.conformance.catalogue import load_formats
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.reading.archives import OPEN_ARCHIVES
+from kubeproof.conformance.run.reading.folders import list_visible_files
+from kubeproof.conformance.run.reading.format import AnyFormat, FolderFormat, Format, WholeFormat
+from kubeproof.conformance.run.reading.ndjson import read_chunks
+from kubeproof.conformance.run.reading.unread import UnreadKeys
+from kubeproof.conformance.run.results.decision import Account
+from kubeproof.conformance.run.results.demands import Demand, DemandKind
+from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.run.results.result import InvalidInput, Result
+from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.run.run import peek_header
+
+FIRST_CHUNKS = 5
+"""They cover the part of an ordinary log in which a trace may begin."""
+
+
+class OtherFormats:
+    """Searches the folders of a check whose `own` format has `read` some files. The functions are those for a named file."""
+
+    def __init__(
+        self,
+        own: FolderFormat | WholeFormat,
+        read: Collection[str],
+        limits: Limits,
+        recognise: Callable[[str], Format | WholeFormat],
+        check: Callable[[str], Result],
+    ) -> None:
+        self.account = Account()
+        """It has a subject for each file, whose name is the path."""
+        self._own = own
+        self._read = {*map(os.path.realpath, read)}
+        self._limits = limits
+        self._recognise = recognise
+        self._check = check
+        rows = [row for row in load_formats() if not isinstance(row, FolderFormat) and not self._is_own(row)]
+        self._marks = {mark for row in rows for mark in row.marks}
+
+    def search(self, folder: Path) -> None:
+        """Add the files of a folder to the account. Raises LimitReached."""
+        mergeable: dict[str, list[str]] = defaultdict(list)
+        for path in self._list_candidates(folder):
+            try:
+                with UnreadKeys().collect():  # The keys of a file that no format recognises deserve no warning.
+                    row = self._recognise(str(path))
+            except InvalidInput:
+                if peek_header(str(path)):  # Only the command knows the Runs of whole clusters and of models.
+                    self._demand([str(path)], "is a Run, and was not checked")
+                continue
+            if self._is_own(row) or not self._has_mark(path, row.marks):
+                continue
+            if row.merge:
+                mergeable[row.name].append(str(path))
+                continue
+            result = self._check(str(path))
+            if not (row.resembles_dumps and _is_mere_dump(result, is_added=path.parent == folder and not self._is_read(path))):
+                self._take(result)
+        for name, paths in mergeable.items():
+            if len(paths) == 1:
+                self._take(self._check(paths[0]))
+            else:
+                self._demand(paths, f"has the format {name}, and was not checked")
+
+    def _is_own(self, row: AnyFormat) -> bool:
+        return isinstance(row, WholeFormat) and bool(row.merge_logs and self._own.merge_logs)
+
+    def _is_read(self, path: Path) -> bool:
+        return os.path.realpath(path) in self._read
+
+    def _list_candidates(self, folder: Path) -> Iterator[Path]:
+        by_products = {*self._own.list_by_products(folder)} if isinstance(self._own, FolderFormat) else set()
+        for path in list_visible_files(folder):
+            # A file that was read as an ordinary log may also have a trace.
+            if not by_products.isdisjoint((path, *path.parents)) or (self._is_read(path) and not self._own.merge_logs):
+                continue
+            if path not in OPEN_ARCHIVES and self._has_mark(path, self._marks):
+                yield path
+            elif path in OPEN_ARCHIVES:  # The search for a mark may have opened it.
+                yield from self._list_candidates(path)
+
+    def _has_mark(self, path: Path, marks: Collection[bytes]) -> bool:
+        """Whether a file may have another format. To offer each line of a bundle to each format would take too long."""
+        chunks = read_chunks(str(path), self._limits)
+        try:
+            for number, chunk in enumerate(islice(chunks, FIRST_CHUNKS if self._is_read(path) else None)):
+                if number >= FIRST_CHUNKS and b"\0" in chunk:  # It is a database or an image.
+                    break
+                text = chunk.replace(b"\\", b"")
+                if any(mark in text for mark in marks):
+                    return True
+        except InvalidInput:
+            pass
+        return False
+
+    def _take(self, result: Result) -> None:
+        path = result.subject
+        if result.verdict is Verdict.HOLDS:
+            self.account.used.update(self._demand([path]))
+        elif result.verdict is Verdict.VIOLATED:
+            self._demand([path], f"has another format, and violates {result.property}")
+        else:
+            self._demand([path], "has another format, and does not pass alone")
+
+    def _demand(self, paths: Sequence[str], problem: str = "") -> list[Demand]:
+        fix = f"check it with `{shlex.join(['kubeproof', 'check', *paths])}`, or omit it with --format {self._own.name}"
+        subjects = [Demand(DemandKind.PART, path, f"{path} {problem}", fix) for path in paths]
+        self.account.demands += subjects
+        return subjects
+
+
+def _is_mere_dump(result: Result, *, is_added: bool) -> bool:
+    """Whether a file of a format that resembles dumps is skipped. One that `is_added` beside the logs is the user's sample."""
+    if result.verdict is not Verdict.UNKNOWN:
+        return result.verdict is Verdict.INVALID
+    if any(gap.depends_on_runner for gap in result.gaps):
+        return False
+    is_empty = not result.unmet and all(gap.kind is GapKind.UNCHECKED for gap in result.gaps)
+    return is_empty or not is_added
