@@ -111,17 +111,19 @@ def check_trace(
     if is_cut(periods[-1], trace):
         account.outside |= {id_: RESTLESS for id_ in account.checked if id_ not in account.outside}
     account.gaps += report_missing_rest(trace, wait_s)
+    is_flaw: dict[object, bool] = {}  # Whether a known flaw explains the latest finding of each identity.
     for found in _drop_repetitions(confirmed):
         finding = found.finding
         if may_follow_from_sharing(found, shared):
             account.outside[finding.property] = MAY_CONFUSE
             continue
-        if found.is_secondary and any(earlier.excuse for earlier in account.findings):
+        if any(is_flaw.get(_identify(cause)) for cause in found.causes):
             continue  # It may follow from that known flaw.
         step = finding.step or 1
         for possible in settings.releases:
             scene = _ClusterScene(cluster, step, parse_version(possible), has_race=len(periods[step - 1].requests) > 1)
             finding = apply_excuses(finding, (*EXCUSES, *RACES), scene.release, scene)
+        is_flaw[_identify(finding)] = finding.excuse is not None
         general: AnyFinding = finding
         advice = "" if finding.excuse else ADVICE
         account.findings.append(general._replace(evidence=[*found.evidence, *finding.evidence], advice=advice))
@@ -180,12 +182,15 @@ def _drop_repetitions(findings: Sequence[Found]) -> Iterator[Found]:
     """Yield the findings in the order of their steps, and a state that stays wrong only at its first rest."""
     last_steps: dict[object, int] = {}
     for found in sorted(findings, key=lambda found: found.finding.step or 0):
-        finding = found.finding
-        step = finding.step or 0
-        key = finding.property, finding.code, finding.objects[:1]
+        step = found.finding.step or 0
+        key = (*map(_identify, (found.finding, *found.causes)),)  # A difference that outlasts its cause is news.
         if found.change or last_steps.get(key) not in (step - 1, step):
             yield found
         last_steps[key] = step
+
+
+def _identify(finding: AnyFinding) -> object:
+    return finding.property, finding.code, finding.objects[:1]
 
 
 @contextmanager

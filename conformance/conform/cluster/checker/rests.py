@@ -66,10 +66,16 @@ def check_rest(rest: Rest, cluster: ReplayedCluster, results: Results) -> list[F
     found: list[Found] = []
     for rule in CONVERGED_RULES:
         found += describe_all(rule.id, _check_converged(rule, rest, cluster, results))
-    wrong = [value for each in found for value in each.finding.evidence[0].values]
-    excluded = {*map(uid, wrong), *map(controller, wrong)}
-    for check, is_secondary in _compare_state(rest, cluster, excluded, results):
-        found += [each._replace(is_secondary=is_secondary) for each in describe_all(EXPLAINED, check)]
+    wrong: dict[str, list[RuleFinding]] = {}  # By uid, the findings about an object or about one that it controls.
+    for each in found:
+        for value in each.finding.evidence[0].values:
+            for its_uid in filter(None, (uid(value), controller(value))):
+                wrong.setdefault(its_uid, []).append(each.finding)
+    for check, its_uid in _compare_state(rest, cluster, wrong, results):
+        differences = [each._replace(causes=wrong.get(its_uid, ())) for each in describe_all(EXPLAINED, check)]
+        found += differences
+        if differences and its_uid:
+            wrong[its_uid] = [*wrong.get(its_uid, ()), *(each.finding for each in differences)]
     lost = [*_list_lost_writes(rest, cluster, results)]
     return [*reversed(lost), *found]
 
@@ -145,15 +151,15 @@ def _find_exemption(mismatch: Mismatch, actors: Collection[str], rest: Rest, clu
     return absence or find_neglect(cluster.trace, kind, mismatch.about, mismatch.code, rest.time)
 
 
-def _compare_state(
-    rest: Rest, cluster: ReplayedCluster, excluded: Collection[str], results: Results
-) -> Iterator[tuple[Check, bool]]:
-    """Compare the objects of the watched kinds with the reference. Yield each check, and whether its object is already wrong."""
+def _compare_state(rest: Rest, cluster: ReplayedCluster, wrong: Collection[str], results: Results) -> Iterator[tuple[Check, str]]:
+    """Compare the objects of the watched kinds with the reference. Yield each check, with the uid of any owner.
+
+    The caller adds to the uids of the objects that are `wrong` meanwhile.
+    """
     history = cluster.view_at_rest(rest)
     watched = cluster.trace.listed_at
     for pod in history.objects.all("pods") if "pods" in watched else ():
-        yield results.run(EXPLAINED, partial(reference.compare_unbound, pod)), False
-    wrong = {*excluded}
+        yield results.run(EXPLAINED, partial(reference.compare_unbound, pod)), ""
     for actor, kind, is_converging, compare in _list_comparisons(watched):
         # A kind without any object may be served and still count as unwatched (store.py).
         if not history.store.latest.get(kind) or kind not in watched:
@@ -162,18 +168,16 @@ def _compare_state(
             continue
         for owner in filter(is_converging, history.objects.all(kind)):
             results.settings.limits.check()
-            is_wrong = uid(owner) in wrong
-            if (is_wrong and not is_accepting()) or cluster.is_presumed(owner):
+            if (uid(owner) in wrong and not is_accepting()) or cluster.is_presumed(owner):
                 continue
             check = results.compare(actor, partial(compare, owner), history)
             if _may_be_pending([actor], rest):
                 if isinstance(check, Mismatch):
                     results.uncompared.add(f"those that {actor} had not yet made after a short pause")
-            elif not isinstance(check, Mismatch):
-                yield check, is_wrong
-            elif not find_neglect(cluster.trace, kind, owner, check.code.partition(" ")[0], rest.time):
-                wrong.add(uid(owner))
-                yield check, is_wrong
+            elif not (
+                isinstance(check, Mismatch) and find_neglect(cluster.trace, kind, owner, check.code.partition(" ")[0], rest.time)
+            ):
+                yield check, uid(owner)
 
 
 def _list_comparisons(watched: Collection[str]) -> Iterator[tuple[str, str, Callable[[Object], bool], Callable[..., Check]]]:

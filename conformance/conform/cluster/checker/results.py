@@ -40,8 +40,8 @@ class Found(NamedTuple):
     finding: RuleFinding
     evidence: Sequence[Evidence]
     change: Change | None = None
-    is_secondary: bool = False
-    """Whether its object has another finding, of which it may be a consequence."""
+    causes: Sequence[RuleFinding] = ()
+    """The other findings about its write, or about its object at the same rest, of which it may be a consequence."""
 
 
 class Results:

@@ -47,12 +47,13 @@ def check_change(
             checks = _check_write(write, cluster.history, results)
         if not any(map(is_violated, checks.values())):
             break
-    breaks_rule = any(is_violated(check) for id_, check in checks.items() if id_ != EXPLAINED)
-    return [
-        _describe_write(id_, mismatch, write, change, cluster)._replace(is_secondary=breaks_rule and id_ == EXPLAINED)
+    found = [
+        _describe_write(id_, mismatch, write, change, cluster)
         for id_, check in checks.items()
         for mismatch in results.count(id_, check)
     ]
+    breaches = [each.finding for each in found if each.finding.property != EXPLAINED]
+    return [each._replace(causes=breaches) if each.finding.property == EXPLAINED else each for each in found]
 
 
 def _check_write(write: Write, history: History, results: Results) -> dict[str, Check]:

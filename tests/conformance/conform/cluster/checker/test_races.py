@@ -6,11 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from kubeproof.conformance.conform.explanations import EXPLAINED
 from kubeproof.conformance.conform.known_flaws.races import orphaned_slice_is_taken_back
+from kubeproof.conformance.run.settings.acceptance import accept_keys
 from kubeproof.conformance.systems.kubernetes.scripted.objects import claim_spec, uses
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS as CLAIMS
-from kubeproof.impl.client.requests import PODS, create, delete_by_name, merge
+from kubeproof.impl.client.requests import PODS, REPLICA_SETS, create, delete_by_name, merge
 from tests.conformance.conform.cluster.checker.recording import Recording, check_lines, start_cluster
+from tests.conformance.conform.cluster.checker.test_whole_cluster import create_workload, select
 
 RUN = Path(__file__).with_name("orphaned_slice.ndjson.gz")
 
@@ -42,8 +45,7 @@ def test_an_owner_may_go_only_before_slices_that_were_released(edit, excuse):
     assert {finding.excuse for finding in findings} == {excuse}
 
 
-@pytest.mark.parametrize(("order", "is_excused"), [("cache db data", True), ("db data", False), ("cache rest db data", False)])
-def test_a_claim_may_go_under_its_pod_only_after_a_list_for_another_claim(order, is_excused):
+def record_lost_claim(order):
     claims = [create(CLAIMS.path("default"), {"metadata": {"name": name}, "spec": claim_spec()}) for name in ("cache", "data")]
     recording = Recording(start_cluster()).step(*claims)
     spec = {"nodeName": "node-1", "containers": [{"name": "db", "image": "db"}], "volumes": uses("data")}
@@ -55,5 +57,21 @@ def test_a_claim_may_go_under_its_pod_only_after_a_list_for_another_claim(order,
         else:
             recording.send(delete_by_name(CLAIMS.path("default", name)))
     recording.cluster.send(merge(CLAIMS.path("default", "data"), {"metadata": {"finalizers": None}}))
-    findings = check_lines(recording.step().lines).findings
+    return recording.step()
+
+
+@pytest.mark.parametrize(("order", "is_excused"), [("cache db data", True), ("db data", False), ("cache rest db data", False)])
+def test_a_claim_may_go_under_its_pod_only_after_a_list_for_another_claim(order, is_excused):
+    findings = check_lines(record_lost_claim(order).lines).findings
     assert [(finding.property, bool(finding.excuse)) for finding in findings] == [("claims_in_use_stay", is_excused)]
+
+
+def test_a_race_hides_only_the_differences_that_may_follow_from_it():
+    recording = record_lost_claim("cache db data").step(create_workload(REPLICA_SETS, 1))
+    with accept_keys(()):
+        assert [bool(finding.excuse) for finding in check_lines(recording.lines).findings] == [True]
+        recording.cluster.send(delete_by_name(PODS.path("default", select(recording.lines, "pods")[-1]["metadata"]["name"])))
+        recording.step()
+        select(recording.lines, "replicasets")[-1]["status"]["replicas"] = 7
+        findings = check_lines(recording.lines).findings
+    assert {finding.code for finding in findings if finding.property == EXPLAINED} == {"deletion", "replicasets status.replicas"}
