@@ -10,6 +10,7 @@ EXCUSING = re.compile(r"[ .](--)?(accept|accepted|base|baseline|only-new|expect|
 """A command with `--forbid` has hazards, which are excused without it."""
 MAKES_EXCUSE = re.compile(
     r"(?<![\w.])(Excuse(\[\w+\])?|apply_excuses|try_accept|omit_accepted)\("
+    r"|_replace\(.*\bexcuse=(?!None\b|self\._finding\.excuse)"
     r"|\.excused(\.add\(|\.update\(| \|= )|Account\(.*\bexcused="
 )
 CALLS_ACCEPT = re.compile(r"(?<![\w.])(?<!def )accept\(")

@@ -50,6 +50,8 @@ def test_each_module_that_makes_an_excuse_has_a_row():
     [
         ("FLAW = Excuse(", True),
         ("account.excused.add(subject)", True),
+        ("finding._replace(excuse=hazard)", True),
+        ("finding._replace(excuse=None)", False),
         ("from kubeproof.conformance.run.results.findings import accept\nreturn accept(finding, name)", True),
         ("from kubeproof.conformance.run.results.findings import Finding\nlistener.accept()", False),
     ],

@@ -10,8 +10,10 @@ from kubeproof.conformance.conform.generated import runner as generated
 from kubeproof.conformance.conform.generated.excusing import check_record
 from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.operators import campaign
+from kubeproof.conformance.operators.design import DesignOracle
 from kubeproof.conformance.operators.harness import runner
-from kubeproof.conformance.operators.harness.record import Cut
+from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Cut, Ending, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.tester import Outcome
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.corpus import files as corpus_files
@@ -23,6 +25,7 @@ from tests.conformance.conform.known_flaws.record_known_bugs import make_plan
 from tests.conformance.conform.known_flaws.recording import Recording
 from tests.conformance.conform.known_flaws.test_known_bugs import BUGS
 from tests.conformance.conform.test_accepted_keys import IMAGE, LABEL, RULE, Unopposed
+from tests.conformance.operators import test_design as copying
 from tests.conformance.operators.test_campaign import PLAN, Run, Scripted
 from tests.conformance.operators.test_leadership import LOCK
 from tests.demands.table import Case, SameAs
@@ -79,6 +82,35 @@ def plant_operator(names, harness=Scripted):
         patch.setattr("kubeproof.conformance.operators.harness.control_plane.preparation.prepare", lambda _: None)
 
     return Case("operator plan.yaml --jobs 1 --json -- ./fork", files={"plan.yaml": PLAN}, prepare=prepare)
+
+
+COPIES = {"copies_are_current": "a", "a value that the source never had": "z"}
+"""What an operator copies after the source has changed from a to b, while its cache lags."""
+
+
+def plant_copies(names):
+    case = plant_operator([])
+    key = Key("configmaps", "default", "settings")
+    old, new = (copying.make_config_map("default", copying.SOURCE, value) for value in "ab")
+    writes = [RecordedWrite(1, USER, "patch", key, old, new)]
+    for name in names:
+        copy = copying.make_config_map("team", copying.COPY, COPIES[name])
+        copy["metadata"]["uid"] = name
+        own = key._replace(namespace="team")
+        writes += [RecordedWrite(1, OPERATOR, "create", own, None, copy), RecordedWrite(1, USER, "delete", own, copy, None)]
+    lagging = Record(OperatorTest((Fault("hold", 1),)), Ending("completed", 1), writes=(*writes[:-1],), reached=(0,))
+    check = DesignOracle.check
+
+    def check_copies(oracle, record, _setup):
+        checked, tally = check(oracle, lagging, {key: old})
+        return record._replace(rule_findings=checked.rule_findings if record.test.faults else ()), tally
+
+    def prepare(folder, servers):
+        case.prepare(folder, servers)
+        open_patch(servers).setattr(DesignOracle, "check", check_copies)
+
+    design = Path(copying.REPLICATOR).read_text() + copying.HAZARD + copying.CURRENT.lstrip()
+    return extend(case, "--spec design.py --only ^lag", {"design.py": design})._replace(prepare=prepare)
 
 
 def accept_effects(case, known):
@@ -206,7 +238,7 @@ def list_excuses(component, family, bug):
     others = [TWIN_MISTAKES[0], "a wrong write"]
     known = partial(plant_generated, component, family)
     unknown = partial(known, is_known=False)
-    flaws = ("declaration.py", "scene.py", "hazards/conditions.py", "hazards/scripts.py")
+    flaws = ("declaration.py", "scene.py", "consequences.py", "hazards/conditions.py", "hazards/scripts.py")
     modules = (*(f"conform/known_flaws/{name}" for name in flaws), "conform/generated/accounting.py")
     command = f"conform {component}"
     return {
@@ -232,6 +264,7 @@ EXCUSES = {
         KNOWN_FLAW,
         ("operators/leadership.py",),
     ),
+    "operator: hazards of a design": Excusing(plant_copies, [*COPIES][:1], COPIES, KNOWN_FLAW, ("operators/design.py",), draws=1),
     "operator --accept": SameAs("plan accept"),
     "plan hazards": Excusing(
         partial(plant_component, "controller-manager"),

@@ -78,7 +78,9 @@ EXCUSES = {
     "explore --forbid: a failover": Excusing(
         search(f"{searches.EXPLORE} fault=pause"), ["two_leaders"], DEMANDS, HAZARD, draws=2
     ),
-    "explore --forbid: a sweep": Excusing(plant_losses, ["stranded_pod"], LOSSES, HAZARD, ("sweep/hazards.py",), draws=0),
+    "explore --forbid: a sweep": Excusing(
+        plant_losses, ["stranded_pod"], LOSSES, HAZARD, ("sweep/hazards.py", "sweep/search.py"), draws=0
+    ),
     "scenario forbid": SameAs("explore --forbid"),
 }
 ADDITIONS = {"failover": Adding(tell_stories, OUTAGES, ["slow"], ["worker", "follower"], ["file"])}

@@ -1,6 +1,7 @@
 """`check` for the logs of a cluster."""
 
 from datetime import timedelta
+from functools import partial
 
 from tests.conformance.designs.checker.audit_logs import AuditLog, write_log
 from tests.conformance.designs.checker.test_hazards import pause_and_start
@@ -51,11 +52,11 @@ def move_pods(logs, names, options=""):
     return Case(f"check audit.log --jobs 1 {options}", files={"audit.log": format_lines(*logs.files("audit.log")["audit.log"])})
 
 
-def plant_after_race(names):
+def plant_after_race(names, options="--custom-controller all"):
     """The race explains one pod too many. These objects have too few fields for the reference's controllers."""
     logs = exceed_quota(admitted="cd" if "a further pod" in names else "c")
     logs.write("admin", "services", "team/last", spec={})
-    return move_pods(logs, [name for name in names if name in PODS], "--custom-controller all --json")
+    return move_pods(logs, [name for name in names if name in PODS], f"{options} --json")
 
 
 LAGS = {"none_while_paused": 10, "a-long-lag": 100, "a-longer-lag": 300}
@@ -102,9 +103,19 @@ EXCUSES = {
         ["quota_never_exceeded"],
         ["a further pod", *PODS],
         KNOWN_FLAW,
-        ("systems/kubernetes/logs/rules/hazards.py",),
+        ("systems/kubernetes/logs/rules/hazards.py", "systems/kubernetes/logs/facts/findings.py"),
     ),
-    "check --forbid": Excusing(plant_lags, ["none_while_paused"], LAGS, HAZARD, ("designs/checker/causes.py",)),
+    "check: races under --spec": Excusing(
+        partial(plant_after_race, options="--spec all"),
+        ["the specification admission forbids"],
+        ["a further pod"],
+        KNOWN_FLAW,
+        ("systems/kubernetes/logs/specifications/score.py",),
+        draws=1,
+    ),
+    "check --forbid": Excusing(
+        plant_lags, ["none_while_paused"], LAGS, HAZARD, ("designs/checker/causes.py", "designs/checker/logs.py")
+    ),
 }
 ADDITIONS = {
     "check: logs of processes": Adding(place_logs, [], OUTAGES, UNRELATED, ["folder", "arguments"], draws=20),
