@@ -204,9 +204,9 @@ class Recording:
             for statement in statements
         )
 
-    def ends_degraded(self):
+    def ends_degraded(self, excerpt):
         """Whether each API server has failed a write shortly before the end, although some others may have succeeded."""
-        seconds = range(self.end - EVIDENT_S, self.end)
+        seconds = range(excerpt.end - EVIDENT_S, excerpt.end)
         return all(any(self._get(server, "write", second) != "ok" for second in seconds) for server in self.servers)
 
     def is_split(self, time):
