@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from kubeproof import impl
 from kubeproof.conformance.explore.system import Message, Model, Retaking, Transition
+from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.cloud import calls
 
@@ -55,7 +56,8 @@ def record_path(model: Model, path: Steps, rebuild: Callable[[], Model]) -> Exec
     """Take a path again. `rebuild` returns the same model with nothing memoized, for a system that is not `Retaking`."""
     _forget_memoized_calls()
     tracer = _Tracer()
-    with tracer.activate():
+    # The collector would close the generators that earlier work has left, whose lines belong to no step of this path.
+    with pause_collector(), tracer.activate():
         if isinstance(model.system, Retaking):
             model.system.retake([step for action in path for step in action], tracer.end_step)
         else:

@@ -1,9 +1,10 @@
 """An unexpected violation in `verify --shipped` leads to the file of impl/ that has the mistake."""
 
+import gc
 import sys
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, SimpleNamespace
 
 import pytest
 from msgspec import structs
@@ -171,3 +172,22 @@ def test_an_expected_rejection_hides_no_missing_witness(monkeypatch: pytest.Monk
 def test_objects_are_named_in_place_of_their_uids() -> None:
     located = locating.Located("", ExplorationDetails(), {"u-1": "Pod web", "u-12": "Pod db"})
     assert located.extend("listed(u-1, u-12) is true, unlike u-123.") == "listed(Pod web, Pod db) is true, unlike u-123."
+
+
+def test_a_generator_that_earlier_work_has_left_is_no_part_of_a_step():
+    namespace = {}
+    source = "def wait():\n    try:\n        yield\n    finally:\n        pass\n"
+    exec(compile(source, f"{executed.ROOT}/left.py", "exec"), namespace)
+    held = [namespace["wait"]()]
+    next(held[0])
+
+    class System:
+        def retake(self, _path, end_step):
+            cycle = [held.pop()]
+            cycle.append(cycle)
+            del cycle
+            if gc.isenabled():  # Any allocation could then start a collection.
+                gc.collect()
+            end_step(False)
+
+    assert executed.record_path(SimpleNamespace(system=System()), [], None).steps == [[]]
