@@ -129,7 +129,7 @@ class _ControlPlane:
     def find_failure(self, witness: Witness) -> Period | None:
         """Return the failure of a witness that nothing ends, or else the shutdown of a replica that the others outlast."""
         served = self._find_last_service(witness)
-        series = _take_last_series([line for line in _list_failures(witness) if line.time > served], BACKOFF_S)
+        series = _take_last_series([line for line in _list_failures(witness) if line.time > served])
         if not series or self._is_over(witness, series, served):
             return self._find_abandoned(witness)
         last = max(line.last_time for line in series)
@@ -143,7 +143,10 @@ class _ControlPlane:
         if not exits and (is_brief or sum(line.count for line in series) < FAILED_ATTEMPTS):
             return None
         # Only informers back off. Any other request may have been served during a long pause.
-        first, *_ = _take_last_series(series, BACKOFF_S if series[-1].kind is Kind.ERROR else RETRY_S)
+        first = series[0]
+        for line, following in pairwise(series):
+            if following.time - line.last_time > RETRY_S and not (line.kind is series[-1].kind is Kind.ERROR):
+                first = following
         return open_period(Subject.WITNESS, witness.name, Status.FAILING, first)._replace(end=last, error=error)
 
     def _find_last_service(self, witness: Witness) -> float:
@@ -246,9 +249,9 @@ def _list_failures(witness: Witness) -> Iterator[Entry]:
             yield line
 
 
-def _take_last_series(failures: list[Entry], pause_s: float) -> list[Entry]:
+def _take_last_series(failures: list[Entry]) -> list[Entry]:
     first = len(failures) - 1
-    while first > 0 and failures[first].time - failures[first - 1].last_time <= pause_s:
+    while first > 0 and failures[first].time - failures[first - 1].last_time <= BACKOFF_S:
         first -= 1
     return failures[first:]
 
