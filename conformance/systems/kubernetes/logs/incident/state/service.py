@@ -145,7 +145,8 @@ class _ControlPlane:
         # Only informers back off. Any other request may have been served during a long pause.
         first = series[0]
         for line, following in pairwise(series):
-            if following.time - line.last_time > RETRY_S and not (line.kind is series[-1].kind is Kind.ERROR):
+            backs_off = series[-1].kind is Kind.ERROR and not is_of_next_process(following, line)
+            if following.time - line.last_time > RETRY_S and not backs_off:
                 first = following
         return open_period(Subject.WITNESS, witness.name, Status.FAILING, first)._replace(end=last, error=error)
 
