@@ -58,7 +58,7 @@ def list_common_fields() -> list[Field]:
     """Return the fields that a result of any kind has."""
     meanings = _read_docstrings(Result)
     types = get_type_hints(Result)
-    for name in "details", "gaps", "input_error", "unmet", "used":  # `--json` has none of them under this name.
+    for name in "details", "gaps", "input_error", "unmet", "used", "excused":  # `--json` has none of them under this name.
         del types[name]
     own = [Field(name, type_, False, meanings.get(name, "")) for name, type_ in types.items()]
     return [*own, *list_fields(Details), DIAGNOSIS]
