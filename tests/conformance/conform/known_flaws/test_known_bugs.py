@@ -52,7 +52,8 @@ def make_runner(subject, recording):
 
 
 def run_one_test(plan, recording, forbidden=frozenset(), baseline=None):
-    """Return a campaign of one test."""
+    """Return a campaign of one test. Its plan gets a move for each step that was added to the recording."""
+    plan = plan._replace(moves=plan.moves + plan.moves[-1:] * (recording.events[-1].step - len(plan.moves)))
     subject = ComponentUnderTest(find_component(plan), (REFERENCE,), forbidden=forbidden)
     investigate = Investigator(make_runner(subject, recording), baseline and make_runner(subject, baseline), 1)
     campaign = GeneratedCampaign(subject, Generation(1), Options(), Limits())
