@@ -22,7 +22,8 @@ NO_LIMITS = {
         last_error.SHOWN_MAX log.LINES_MAX masks.GAPS_MAX names.ANSWERS_MAX namespaces.HOSTNAME_MAX namespaces.MESSAGE_MAX
         oracles.VALUE_LENGTH_MAX __init__.NODES_MAX points.PREFIX_MAX process.LINE_MAX process.PROBED_MAX repository.CHARTS_MAX
         shrinking.CONTEXT_MAX shrinking.LINES_MAX steps.WAIT_MAX_S testbed.LINES_MAX health.HOSTS_MAX
-        omissions.EXPLAINED_MAX omissions.REASON_MAX batches.CASES_MAX recorder.TURN_MAX_S reference_server.CALL_S""",
+        omissions.EXPLAINED_MAX omissions.REASON_MAX batches.CASES_MAX recorder.TURN_MAX_S reference_server.CALL_S
+        log.REPORTS_MAX log_fields.BLOCK_LINES_MAX""",
     "it is a value in the setup, the checks or the cleanup of a test": """
         cleanup.NAMESPACE_DELAY_S cluster.CONTAINER_AGE_S cluster.REVISIONS_SKIPPED_MAX election.SHORT_DURATION_S faults.DELAY_S
         lease.DURATION_S leases.LONG_S leases.SHORT_S moves.DRAWS_MAX options.PATIENCE_S preparation.ROUTES_S preparation.TOKEN_S
