@@ -237,6 +237,7 @@ class Execution:
             converged_s=tuple(self._converged_s),
             reconcile_errors=tuple(self._log.reconciles.errors),
             handler_runs=tuple(self._log.handler_runs),
+            gaps=self._log.gaps,
             unanswered_hosts=self._launcher.unanswered_hosts,
             dialled_stubs=self._launcher.dialled_stubs,
             images=collect_images(write.new for write in writes),

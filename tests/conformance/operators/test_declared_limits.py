@@ -2,11 +2,13 @@
 
 import re
 from pathlib import Path
+from types import SimpleNamespace
 from typing import get_args
 
 import pytest
 
 from kubeproof.conformance.operators.harness.record import FaultLimit
+from kubeproof.conformance.operators.harness.timeline.log import REPORTS_MAX, Log
 
 limits = pytest.importorskip("kubeproof.conformance.operators.limits", exc_type=ImportError)
 ROOT = Path(limits.__file__).parents[1]
@@ -23,7 +25,8 @@ NO_LIMITS = {
         oracles.VALUE_LENGTH_MAX __init__.NODES_MAX points.PREFIX_MAX process.LINE_MAX process.PROBED_MAX repository.CHARTS_MAX
         shrinking.CONTEXT_MAX shrinking.LINES_MAX steps.WAIT_MAX_S testbed.LINES_MAX health.HOSTS_MAX
         omissions.EXPLAINED_MAX omissions.REASON_MAX batches.CASES_MAX recorder.TURN_MAX_S reference_server.CALL_S
-        log.REPORTS_MAX log_fields.BLOCK_LINES_MAX""",
+        log_fields.BLOCK_LINES_MAX""",
+    "a test that reaches it has a gap, which names it": "log.REPORTS_MAX",
     "it is a value in the setup, the checks or the cleanup of a test": """
         cleanup.NAMESPACE_DELAY_S cluster.CONTAINER_AGE_S cluster.REVISIONS_SKIPPED_MAX election.SHORT_DURATION_S faults.DELAY_S
         lease.DURATION_S leases.LONG_S leases.SHORT_S moves.DRAWS_MAX options.PATIENCE_S preparation.ROUTES_S preparation.TOKEN_S
@@ -51,3 +54,12 @@ def test_each_time_and_maximum_is_declared_or_ends_nothing(package):
     declared = set(re.findall(r"\w+\.[A-Z_]+\b", source))
     assert constants & declared
     assert constants - declared - set(" ".join(NO_LIMITS.values()).split()) == set()
+
+
+def test_a_log_that_may_have_dropped_a_failure_has_a_gap():
+    log = Log(SimpleNamespace(objects={}), None, None, "the operator")
+    log.handler_runs.extend([None] * (REPORTS_MAX - 1))
+    assert not log.gaps
+    log.handler_runs.append(None)
+    [gap] = log.gaps
+    assert "only the last were checked" in gap.reason

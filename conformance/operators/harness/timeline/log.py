@@ -28,12 +28,13 @@ from kubeproof.conformance.operators.harness.record import (
 from kubeproof.conformance.operators.harness.replicas.replica import Replica
 from kubeproof.conformance.operators.harness.timeline.handler_runs import read_handler_run
 from kubeproof.conformance.operators.harness.timeline.reconcile_errors import ErrorReader
+from kubeproof.conformance.run.results.gaps import Gap, GapKind, Limit
 from kubeproof.conformance.systems.kubernetes.objects.fields import items
 
 LINES_MAX = 400
 """How many log lines and error responses are kept from the start of each step, and again from the end of the test."""
 REPORTS_MAX = 10_000
-"""How many of the last errors of reconciles are kept, and how many runs of handlers."""
+"""How many of the last errors of reconciles are kept, and how many runs of handlers. A test that reaches it has a gap."""
 
 
 class Ended(Exception):
@@ -78,6 +79,14 @@ class Log:
     def timeline(self) -> tuple[Entry, ...]:
         """All entries that were kept, in their order."""
         return tuple(entry for _, entry in sorted([*self._entries, *self._latest]))
+
+    @property
+    def gaps(self) -> tuple[Gap, ...]:
+        """A gap if reports may have been dropped, since one of them may have shown a failure that lasts."""
+        if max(len(self.handler_runs), len(self.reconciles.errors)) < REPORTS_MAX:
+            return ()
+        problem = f"{self.title} has logged {REPORTS_MAX:,} errors or runs of handlers in one test, so only the last were checked"
+        return (Gap(GapKind.LIMIT, f"{problem}; let it log less, or shorten the plan", (), limit=Limit.SIZE),)
 
     def name(self, replica: Replica) -> str:
         """Return the name of a replica in messages."""
