@@ -347,8 +347,8 @@ def test_the_name_of_a_machine_may_begin_with_a_digit(tmp_path, host):
 def test_lost_audit_events_get_a_note(tmp_path):
     lost = text([(9, "Error in audit plugin 'webhook' affecting 1 audit events: timeout")])
     result = check(tmp_path, {"api.log": f'{lost}Impacted events:\n{iso(at(8))} AUDIT: id="7" stage="ResponseComplete"\n'})
-    assert result.verdict is Verdict.HOLDS
-    assert result.message.startswith("api loses audit events, since its audit backend fails")
+    assert (result.verdict, result.message) == (Verdict.HOLDS, "api loses audit events, since its audit backend fails")
+    assert result.details.subjects["process"].checked == 3
 
 
 def test_a_recorded_event_in_json_is_no_watch(tmp_path):

@@ -183,3 +183,17 @@ def test_a_field_of_a_message_names_no_process(tmp_path):
 
 def test_a_type_of_go_is_no_credential():
     assert cut_at_value("failed to list *core.Secret: no key; token: abc") == "failed to list *core.Secret: no key; token: ..."
+
+
+def test_a_start_of_minikube_needs_a_log_of_its_control_plane(tmp_path):
+    acquires = "successfully acquired lease shop/operator"
+    handover = {
+        "operator-a": [(1, acquires), (9, "failed to renew lease shop/operator: timeout")],
+        "operator-b": [(30, acquires)],
+    }
+    assert saved(tmp_path, handover, klog).verdict is Verdict.HOLDS
+    failure = "W0330 20:11:15.626279    5773 out.go:241] X Exiting due to K8S_APISERVER_MISSING: apiserver process never appeared"
+    (tmp_path / "logs.txt").write_text(f"==> Audit <==\n\n==> Last Start <==\n{failure}\n")
+    outcome = kubeproof.check(tmp_path)
+    assert outcome.verdict is Verdict.UNKNOWN
+    assert "minikube start" in outcome.message

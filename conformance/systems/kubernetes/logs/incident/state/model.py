@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses impo
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.writes import Writes
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MINIKUBE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
@@ -78,6 +79,7 @@ def build_state(
     if outside := bystanders - candidates:
         remarks.append(describe_bystanders(outside))
     names = watched | {member for name, member in of_stores.items() if name not in watched}
+    names = names or {name for name in components if name.endswith(MINIKUBE)}  # Its control plane has left no log.
     return State([*periods, *troubles.periods], found, [*elections, *troubles.unsettled], sorted(names), end, remarks)
 
 

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.splits import 
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.wording import describe_period
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import classify_error
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MINIKUBE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ONE_STORE, RECOVERS, Outcomes
 
 
@@ -87,6 +88,10 @@ def account_for_state(
 
     down = {period.name for period in (*failures, *unsettled) if period.is_open and period.value != Status.STOPPED}
     for name in witnesses:
+        if name.endswith(MINIKUBE):
+            problem = f"nothing shows that the control plane runs after `{MINIKUBE}`"
+            account.demands.append(Demand(DemandKind.PROCESS, name, problem, "add the logs of its components"))
+            continue
         subject = Demand(DemandKind.PROCESS, name, f"nothing shows that {name} works again", "add later logs")
         account.demands.append(subject)
         if name not in down:

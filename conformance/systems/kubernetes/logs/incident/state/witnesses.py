@@ -11,7 +11,14 @@ from typing import NamedTuple
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.levels import KUBERNETES
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import API_SERVER, BUNDLE, KUBELET, MINIKUBE, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import (
+    API_SERVER,
+    BUNDLE,
+    KUBELET,
+    LOSES_EVENTS,
+    MINIKUBE,
+    Kind,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import has_vague_name, is_anonymous, is_named_by_tool
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import OF_KUBERNETES, find_roles, is_named_after
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
@@ -39,7 +46,7 @@ def find_witnesses(components: Mapping[str, Sequence[Entry]]) -> Iterator[Witnes
             continue
         found = find_roles(name, lines) | find_roles(name, ())  # An API server may hold a Lease, too.
         roles = frozenset(program for program in OF_KUBERNETES if any(is_named_after(role, program) for role in found))
-        if not found and _stores_objects(lines):
+        if not found and (_stores_objects(lines) or any(line.hint == LOSES_EVENTS for line in lines)):
             roles = frozenset([API_SERVER])
         # A log that tells neither by its name nor by its lines whose it is may be that of a component.
         is_unknown = not found and (is_anonymous(lines[0].log) or has_vague_name(lines[0].log))
