@@ -115,4 +115,7 @@ def _list_failed_work(campaign: GeneratedCampaign) -> Iterator[Gap]:
         yield Gap(GapKind.FAILED_WORK, "no test has reached its fault: generate more plans")
     elif campaign.missing_faults:
         tests = format_count(campaign.missing_faults, "test")
-        yield Gap(GapKind.FAILED_WORK, f"{tests} reached no fault in {DRAWS} draws: lower --jobs, or raise --patience")
+        yield Gap(
+            GapKind.FAILED_WORK,
+            f"{tests} reached no fault, and no other test could make up for that: lower --jobs, or raise --patience",
+        )

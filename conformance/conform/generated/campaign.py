@@ -152,10 +152,13 @@ class GeneratedCampaign:
     def _run_faults(self) -> None:
         """Run the tests with faults. A test that does not reach its fault is replaced by the next one."""
         tests, count = self._choose_faults()
+        missed = 0
         for _ in range(DRAWS):
             start = len(self.trials)
             self._run_tests(islice(tests, count))
-            count = sum(not trial.is_reached for trial in self.trials[start:])
+            if start == len(self.trials) and missed:
+                break  # No test is left to replace those that were missed.
+            count = missed = sum(not trial.is_reached for trial in self.trials[start:])
             if not count:
                 return
         self.missing_faults = count

@@ -63,3 +63,12 @@ def test_a_log_that_may_have_dropped_a_failure_has_a_gap():
     log.handler_runs.append(None)
     [gap] = log.gaps
     assert "only the last were checked" in gap.reason
+
+
+def test_the_gap_stays_when_the_later_errors_are_over():
+    cluster = SimpleNamespace(objects={}, step=1, writes=[], wall=SimpleNamespace(read=lambda: 0.0))
+    log = Log(cluster, SimpleNamespace(faults=()), None, "the operator")
+    log.reconciles.errors.extend([None] * (REPORTS_MAX + 1))
+    log.note("log", "started")
+    log.reconciles.errors.clear()
+    assert log.gaps

@@ -72,6 +72,7 @@ class Log:
         self._entries: list[tuple[int, Entry]] = []
         self._latest = deque[tuple[int, Entry]](maxlen=LINES_MAX)
         self._count = 0
+        self._has_dropped_errors = False
         self._lines = Counter[int]()
         self._writes = Counter[int]()
 
@@ -83,7 +84,7 @@ class Log:
     @property
     def gaps(self) -> tuple[Gap, ...]:
         """A gap if reports may have been dropped, since one of them may have shown a failure that lasts."""
-        if max(len(self.handler_runs), len(self.reconciles.errors)) < REPORTS_MAX:
+        if not self._has_dropped_errors and len(self.handler_runs) < REPORTS_MAX:
             return ()
         problem = f"{self.title} has logged {REPORTS_MAX:,} errors or runs of handlers in one test, so only the last were checked"
         return (Gap(GapKind.LIMIT, f"{problem}; let it log less, or shorten the plan", (), limit=Limit.SIZE),)
@@ -111,6 +112,7 @@ class Log:
         if kind == "log" and not self._test.faults:
             moment = step, len(self._cluster.writes), self._cluster.wall.read()
             self.reconciles.read(text, *moment)
+            self._has_dropped_errors |= len(self.reconciles.errors) > REPORTS_MAX
             del self.reconciles.errors[:-REPORTS_MAX]
             if run := read_handler_run(text, *moment):
                 self.handler_runs.append(run)

@@ -228,6 +228,13 @@ def test_a_test_that_misses_its_fault_is_replaced(missed, runs, missing):
     assert (len(campaign.trials), campaign.missing_faults) == (runs, missing)
 
 
+def test_a_missed_fault_is_missing_if_no_test_is_left_to_replace_it():
+    campaign = SimpleNamespace(trials=[], missing_faults=0, _choose_faults=lambda: (iter(range(2)), 2))
+    campaign._run_tests = lambda tests: campaign.trials.extend(trial.Trial(test, test == 0) for test in tests)
+    GeneratedCampaign._run_faults(campaign)
+    assert campaign.missing_faults == 1
+
+
 def test_the_baseline_excuses_only_the_same_difference():
     tested, _ = investigate([([make_finding("events"), make_finding("pods")], False)], [make_finding("events")])
     assert (tested.shared, tested.suspicion.finding) == ({"writes_are_explained"}, make_finding("pods"))

@@ -60,6 +60,10 @@ CASES = {
         {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("no matching prefix found"), 60, 120)]},
         {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("conversion webhook failed"), 60, 120)]},
     ),
+    "a server whose provider of keys is down": (
+        {"kube-apiserver": [(35, SYNCED), *repeat(UNREADABLE.format("failed to decrypt: context deadline exceeded"), 60, 120)]},
+        {"kube-apiserver": [(35, SYNCED)]},
+    ),
     "errors that are not about the API": ({"kubelet": FAILING}, {"kubelet": repeat(PROBE, 60, 120, 5)}),
 }
 

@@ -1,7 +1,7 @@
 """Tells which failures are only the effects of another, so that the key which accepts that one covers them, too.
 
 Without a quorum, the requests of all clients time out, and the leaders lose their Leases. But it explains no rejected
-certificate, no panic, and nothing that has failed before.
+certificate, no crash with another error, and nothing that has failed before.
 """
 
 import re

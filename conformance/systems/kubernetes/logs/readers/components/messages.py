@@ -360,8 +360,8 @@ PATTERNS = (
     _pattern(Kind.SERVES, "Starting APIServiceRegistrationController"),
     _pattern(Kind.DRAINS, "Shutting down kubernetes service endpoint reconciler"),
     _pattern(Kind.STORE_ERROR, "unary invoker failed", f"retrying of unary invoker failed(?={_GAP}{_UNANSWERED})", _NO_STORE),
-    *map(_match_error, KNOWN_ERRORS),
     _pattern(Kind.ERROR, "ailed to list ", _CACHER, FAILS_TO_READ),
+    *map(_match_error, KNOWN_ERRORS),
     # Each API server has these kinds, so any error is one of the server or of the way to it.
     _pattern(Kind.ERROR, "ailed to list ", rf"ailed to list \*v1\.(?:Pod|Node|Service)(?=: {_NOT_ROUTINE})", "cannot list"),
     *[_pattern(Kind.PRINTS, words, PRINTED) for words in ("Error: ", "exec /", "exec user process")],
