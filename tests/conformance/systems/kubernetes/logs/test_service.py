@@ -146,6 +146,7 @@ BESIDE_A_LOST_QUORUM = {
     "a wrong address": ({"kube-apiserver": WITHOUT_ETCD, "kubelet": FAILING}, "unknown"),
     "no permission": ({"kubelet": repeat(FORBIDDEN, 65, 120, 5)}, "unknown"),
     "a panic of a kubelet": ({"kubelet": [*TIMEOUTS, (121, "panic: no")]}, "unknown"),
+    "a panic about a timeout": ({"kubelet": [*TIMEOUTS, (121, "panic: the plugin has timed out")]}, "unknown"),
     "a panic of a server": ({"kube-apiserver": [*WITHOUT_ETCD, (121, "panic: no")]}, "unknown"),
     "a panic of a scheduler": ({"kube-scheduler": [*LEADER, (72, LOSES), (75, ATTEMPTS), (121, "panic: no")]}, "unknown"),
 }

@@ -21,6 +21,8 @@ _UNCONNECTED = re.compile(r"connection refused|connection reset|\bEOF\b")
 
 def is_effect(failure: Period, causes: Sequence[Period], processes: Sequence[Period]) -> bool:
     """Whether one of some open failures explains another. `processes` are the open failures of the witnesses."""
+    if (failure.subject, failure.value) == (Subject.WITNESS, Status.CRASHED):
+        return False  # A client retries after a timeout, so its crash needs a key of its own, whatever its last error is.
     # A service has only the first error of its processes, and a later one may have another cause.
     own = [period for period in processes if period.subject is _PROCESS_OF.get(failure.subject)]
     has_server_exited = any(period.subject is Subject.API_SERVER and period.value != Status.FAILING for period in processes)
