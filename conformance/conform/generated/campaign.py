@@ -152,14 +152,13 @@ class GeneratedCampaign:
     def _run_faults(self) -> None:
         """Run the tests with faults. A test that does not reach its fault is replaced by the next one."""
         tests, count = self._choose_faults()
-        missed = 0
-        for _ in range(DRAWS):
+        for draw in range(DRAWS):
             start = len(self.trials)
             self._run_tests(islice(tests, count))
-            if start == len(self.trials) and missed:
-                break  # No test is left to replace those that were missed.
-            count = missed = sum(not trial.is_reached for trial in self.trials[start:])
-            if not count:
+            if not draw:  # There may be fewer tests than were asked for, but each that has run needs to be made up for.
+                count = len(self.trials) - start
+            count -= sum(trial.is_reached for trial in self.trials[start:])
+            if count <= 0:
                 return
         self.missing_faults = count
 
