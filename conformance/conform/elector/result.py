@@ -37,12 +37,11 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, make_key, note_tested, reject_wide_key, try_accept
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.serve.credentials import generate_certificate
-from kubeproof.conformance.systems.election.trace.checking import is_cut_short, list_hazardous
+from kubeproof.conformance.systems.election.trace.checking import IN_TEST, is_cut_short, list_hazardous
 from kubeproof.conformance.systems.election.trace.events import Trace, write_trace
 
 KIND = "conform"
 HAZARD = "hazard"
-IN_TEST = " in the test "
 SPARE_BYTES = 1 << 30
 """No further test starts while less memory is available."""
 

@@ -50,6 +50,8 @@ GUARANTEES = (ONE_LEADER, LEADER_HOLDS, RELEASES_OWN, RELEASES_LAST, LEADS)
 ONE_WORKER = "one_working_leader"
 """What hazards violate: one leader without any assumption. No elector can guarantee it."""
 
+IN_TEST = " in the test "
+"""In a key of `--accepted`, the name of the test follows these words."""
 OUTPUT_MS = 250
 """A line of output counts as printed so much before it was read."""
 RECORD_PRECISION_MS = 1000
@@ -84,7 +86,7 @@ def _narrow_acceptance(trace: Trace, account: Account) -> None:
     """Give the findings the keys that `conform elector` has for them, and let none of these excuse the rest of the test."""
     for index, finding in enumerate(account.findings):
         if finding.excuse is None:
-            account.findings[index] = finding._replace(variant=f"in the test {trace.options.test}")
+            account.findings[index] = finding._replace(variant=IN_TEST + trace.options.test)
             reject_wide_key(make_key(finding), make_key(account.findings[index]))
     if is_cut_short(trace, account):
         account.gaps = [*dict.fromkeys([*account.gaps, _report_unfinished(trace)])]
