@@ -345,7 +345,8 @@ def _count_further_successes(objects: Objects, job: Object, written: Object) -> 
 
     A deleted pod that succeeds while it is listed as failed counts for the outcome (getNewFinishedPods). It is gone before the
     Job is Complete. So the guards of `finish` are checked for SuccessCriteriaMet, when its phase can still be read, and after
-    that condition any failure may have been such a pod.
+    that condition any failure may have been such a pod. Releases before 1.31 lack that condition, and the previous status still
+    lists the pod then.
     """
     if count_successes(written) + len(list_successes(written)) >= job["spec"]["completions"] or has(job, "Complete"):
         return None
@@ -354,6 +355,9 @@ def _count_further_successes(objects: Objects, job: Object, written: Object) -> 
     if has(written, CRITERIA_MET) and not (has(job, CRITERIA_MET) or has(written, "Complete")):
         newly_counted = {*list_successes(job)} - {*list_successes(written)}
         return len(_find_uncounted(written, objects.list_unsettled_pods(uid(job))) - newly_counted)
+    if has(written, "Complete") and not has(written, CRITERIA_MET):
+        failed = [objects.get_by_uid("pods", pod) for pod in items(job, "status", "uncountedTerminatedPods", "failed")]
+        return sum(pod is None or at(pod, "status", "phase") == "Succeeded" for pod in failed) or None
     return None
 
 

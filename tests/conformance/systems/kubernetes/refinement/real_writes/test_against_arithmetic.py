@@ -131,6 +131,20 @@ def draw_late_success(random):
     return [job, *pods], Write("job-controller", "jobs", job, met), counted + late >= completions
 
 
+def draw_late_success_without_criteria(random):
+    """Before 1.31, a Job is Complete at once. Of the pods that it has listed as failed, only those that are gone may count."""
+    counted = draw_count(random)
+    gone = random.randint(0, 2)
+    completions = counted + random.randint(1, 3)
+    status = {"succeeded": counted, "uncountedTerminatedPods": {"failed": [f"gone-{n}" for n in range(gone)] + ["failed-0"]}}
+    job = make("Job", "work", {"parallelism": 3, "completions": completions}, status)
+    complete = job | {
+        "status": {"succeeded": counted, "failed": gone + 1, "conditions": [{"type": "Complete", "status": "True"}]}
+    }
+    stored = [job, *make_pods("failed", 1, {"phase": "Failed"}, job)]
+    return stored, Write("job-controller", "jobs", job, complete), counted + gone >= completions
+
+
 def draw_allowance(random):
     needed = draw_count(random)
     allowed = draw_count(random) + 1
@@ -163,6 +177,7 @@ CASES = [
     ("job", draw_start),
     ("job", draw_completion),
     ("job", draw_late_success),
+    ("job", draw_late_success_without_criteria),
     ("disruption", draw_allowance),
     ("conditional_binding", draw_binding),
 ]
