@@ -204,10 +204,16 @@ class Recording:
             for statement in statements
         )
 
-    def ends_degraded(self, excerpt):
+    def ends_degraded(self):
         """Whether each API server has failed a write shortly before the end, although some others may have succeeded."""
-        seconds = range(excerpt.end - EVIDENT_S, excerpt.end)
+        seconds = range(self.end - EVIDENT_S, self.end)
         return all(any(self._get(server, "write", second) != "ok" for second in seconds) for server in self.servers)
+
+    def ends_amid_failures(self, excerpt):
+        """Whether an API server fails in the last second, and the others have failed too recently for their logs to tell."""
+        seconds = range(excerpt.end - LATE_S, excerpt.end)
+        failed = [[self._get(server, "write", second) != "ok" for second in seconds] for server in self.servers]
+        return all(map(any, failed)) and any(own[-1] for own in failed)
 
     def is_split(self, time):
         return any(self._get(member, "data", time) == "separate" for member in MEMBERS)

@@ -141,3 +141,14 @@ def test_a_pipe_beside_a_log_does_not_pass(tmp_path):
     done = run(["check", "-", path], tmp_path, stdin=make_etcd_log(2))
     assert done.returncode == 2
     assert "--merge" in done.stdout
+
+
+@pytest.mark.parametrize(("cluster", "groups"), [("c1", 1), ("c2", 3)])
+def test_members_without_times_are_rivals_only_if_their_clusters_differ(tmp_path, cluster, groups):
+    for member, own in ("a", "c1"), ("b", cluster):
+        line = f"2026-03-01 10:00:00.1 I | etcdserver: starting member {member} in cluster {own}\n"
+        (tmp_path / f"etcd-{member}.log").write_text(line)
+    (tmp_path / "scheduler.log").write_text(
+        "I0301 10:00:01.000000 1 le.go:1] successfully acquired lease kube-system/kube-scheduler\n"
+    )
+    assert len(group_paths([*map(str, sorted(tmp_path.iterdir()))], Limits())) == groups

@@ -53,13 +53,13 @@ def list_mistakes(recording, excerpt, statements, verdict):
         # A failing replica justifies a doubt in a part of the logs. All of them also show the replicas that work.
         has_all = excerpt == Excerpt(recording.start, recording.end)
         has_outage = not has_all or any(trouble.subject == "outage" for trouble in recording.list_evident(excerpt))
-        is_right = verdict is Verdict.UNKNOWN and (has_outage or recording.ends_degraded(excerpt))
+        is_right = verdict is Verdict.UNKNOWN and (has_outage or recording.ends_degraded())
     else:
         # A part of the logs may have nothing to check.
         is_whole = excerpt.start == recording.start and not excerpt.omitted
         is_unordered = excerpt.layout == SCATTERED or (excerpt.layout and recording.has_untimed_log(excerpt))
         has_unnamed_start = excerpt.layout == ANONYMOUS and recording.folder.name.startswith("failed-start")
-        may_be_unknown = is_unordered or has_unnamed_start or not is_whole or recording.ends_degraded(excerpt)
+        may_be_unknown = is_unordered or has_unnamed_start or not is_whole or recording.ends_amid_failures(excerpt)
         is_right = verdict is Verdict.HOLDS or (verdict is Verdict.UNKNOWN and may_be_unknown)
     if not is_right:
         yield f"verdict: {verdict.value}"
