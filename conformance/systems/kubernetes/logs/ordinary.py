@@ -24,6 +24,7 @@ from kubeproof.conformance.run.settings.acceptance import make_key, reject_wide_
 from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.text.english import format_count
 from kubeproof.conformance.systems.kubernetes.logs.advice import add_advice
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import hide_generated
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import COORDINATED, ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import (
@@ -54,7 +55,12 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.last_words
     list_unnamed_starts,
     list_unrecovered,
 )
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import check_lease, collect_beliefs
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import (
+    Belief,
+    check_lease,
+    collect_beliefs,
+    find_overlapping_beliefs,
+)
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.lost_lines import doubt_lost_lines
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import find_clusters, name_entries
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS, Kind
@@ -158,9 +164,9 @@ def add_ordinary_logs(
         needs = dict.fromkeys(list_concerned(kinds), NO_LEADERS)
 
     # Either kind of log suffices to check a property, unless the other one has an obstacle.
-    of_elections = {belief.last: lease for lease in elections for belief in by_lease.get(lease, ())}
+    pairs = {pair[0].last: pair for lease in elections for pair in find_overlapping_beliefs(by_lease.get(lease, ()))}
     account.findings[:0] = [
-        add_advice(_blame_coordination(finding, of_elections[entry]) if entry in of_elections else finding, provider)
+        add_advice(_blame_coordination(finding, *pairs[entry]) if entry in pairs else finding, provider)
         for entry, finding in blame_splits(outcomes.violations, state.splits)
     ]
     account.gaps += [Gap(GapKind.UNSETTLED, why, (id_,)) for id_, why in outcomes.doubts.items()]
@@ -194,11 +200,13 @@ def add_ordinary_logs(
     return CheckedTrace(found.events + lines, account, remarks=remarks, details=CheckDetails(contents=contents)), state
 
 
-def _blame_coordination(finding: TraceFinding, lease: str) -> TraceFinding:
-    """Return two leaders of a coordinated election. Their key for `--accepted` names the Lease, so that it hides no others."""
+def _blame_coordination(finding: TraceFinding, former: Belief, successor: Belief) -> TraceFinding:
+    """Return two leaders of a coordinated election. Their key for `--accepted` names both, so that it hides no others."""
     wide = finding._replace(code=COORDINATED, cause="")
-    narrow = wide._replace(variant=lease)
-    reject_wide_key(make_key(wide), make_key(narrow))
+    pair = f"{hide_generated(former.name)} beside {hide_generated(successor.name)}"
+    narrow = wide._replace(variant=f"{former.lease} {pair}")
+    for variant in "", former.lease:
+        reject_wide_key(make_key(wide._replace(variant=variant)), make_key(narrow))
     return narrow
 
 

@@ -71,9 +71,14 @@ class _Pending(NamedTuple):
         return self.finding._replace(evidence=[*lines.items(), *own], is_hazard=True)
 
 
+def hide_generated(name: str) -> str:
+    """Return a name with `*` for the suffix that a controller has generated."""
+    return _GENERATED.sub("-*", name)
+
+
 def name_object[FindingT: Finding[Any, Any]](finding: FindingT) -> FindingT:
     """Return a finding whose key for `--accepted` names its object, without the parts that differ from run to run."""
-    names = [_GENERATED.sub("-*", about.name) for about in finding.objects[:1] if isinstance(about, ObjectName)]
+    names = [hide_generated(about.name) for about in finding.objects[:1] if isinstance(about, ObjectName)]
     return finding._replace(variant=" ".join([finding.variant, *names]).strip())
 
 

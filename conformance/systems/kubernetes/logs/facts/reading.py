@@ -35,7 +35,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.order import ExternalSo
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import UNLOGGED_UPDATES
 from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
-from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line
 from kubeproof.conformance.systems.kubernetes.logs.facts.trials import Trials
 
 STORED_SUBRESOURCES = frozenset(
@@ -44,6 +43,14 @@ STORED_SUBRESOURCES = frozenset(
 """Requests to these read or write the object itself. Others, such as log and proxy, pass on the responses of other servers."""
 OPAQUE = frozenset({"configmaps", "secrets"})
 """Audit policies omit the bodies of these resources, which are confidential."""
+
+
+class ServerError(NamedTuple):
+    """A response with a status of 500 or more."""
+
+    time: float
+    place: int
+    message: str
 
 
 @dataclass(slots=True)
@@ -87,10 +94,10 @@ class Audited:
     trials: Trials = field(default_factory=Trials)
     last_write: float = 0.0
     """When the last accepted write has ended."""
-    server_errors: list[Line] = field(default_factory=list)
+    server_errors: list[ServerError] = field(default_factory=list)
     """Writes and reads of Leases that have got a status of 500 or more, at most one in a second."""
 
-    def note_server_error(self, line: Line) -> None:
+    def note_server_error(self, line: ServerError) -> None:
         """Record that a server has failed to answer a request."""
         if not self.server_errors or abs(line.time - self.server_errors[-1].time) >= 1:
             self.server_errors.append(line)

@@ -47,6 +47,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
 from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     STORED_SUBRESOURCES,
     Context,
+    ServerError,
     attach_items,
     classify_failure,
     decode_field,
@@ -58,7 +59,6 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
     read_list_items,
     read_rows,
 )
-from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line
 from kubeproof.conformance.systems.kubernetes.logs.readers.cloud_senders import identify_cloud_controller
 from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
 from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Servers
@@ -198,7 +198,7 @@ class AuditReader:
         is_write = verb not in ("get", "list")
         if not 200 <= status.code < 300:
             if status.code >= 500 and (is_election or (is_write and "webhook" not in status.message)):
-                self._audited.note_server_error(Line(ended, place))
+                self._audited.note_server_error(ServerError(ended, place, status.message))
             if verb == "list" and status.code == 404:
                 self._audited.unserved.add((reference.resource, reference.api_version))
             return _read_failure(event, reference, status, request, resource)

@@ -1,6 +1,7 @@
 """Each witness that fails where its log ends prevents a pass, until something shows service. Nothing unrelated does."""
 
 import tomllib
+from datetime import timedelta
 
 import pytest
 
@@ -9,7 +10,7 @@ from kubeproof.conformance.run.results.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.objects.cutting import cut_at_value
 from tests.conformance.check.screens import diagnose
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, pod_spec
-from tests.conformance.systems.kubernetes.logs.test_components import klog, saved
+from tests.conformance.systems.kubernetes.logs.test_components import BEGIN, klog, saved
 from tests.conformance.systems.kubernetes.logs.test_state import ALONE, NO_STORE, SERVES, STOPS, campaigns, repeat, three
 
 URL = 'Get "https://192.0.2.1:8443/api/v1/pods?limit=500"'
@@ -18,6 +19,7 @@ CLOSED = f"failed to list *v1.Pod: {URL}: EOF"
 FORBIDDEN = 'failed to list *v1.Node: nodes is forbidden: User "nobody" cannot list resource "nodes"'
 PROBE = 'Probe failed: Get "http://192.0.2.9:80/api/v1/health": dial tcp 192.0.2.9:80: connect: connection refused'
 UNREADABLE = "cacher (secrets): unexpected ListAndWatch error: failed to list *core.Secret: {}; reinitializing..."
+NO_HEARTBEAT = f"Failed to ensure lease exists, will retry: {URL}: EOF"
 BEGINS = "Starting Kubernetes Scheduler"
 ATTEMPTS = "attempting to acquire leader lease kube-system/kube-scheduler..."
 ACQUIRES = "successfully acquired lease kube-system/kube-scheduler"
@@ -70,6 +72,7 @@ CASES = {
 
 def list_unrelated(second):
     """Yield logs that pass by themselves, and start at a time."""
+    yield {"metrics": [(second, "Error in audit plugin 'webhook' affecting 1 audit events: timeout")]}
     for lease in "shop/operator", "kube-system/operator":
         yield {"operator": [(second, f"successfully acquired lease {lease}"), (second + 900, "Reconciling")]}
     yield {"other-etcd": [(second, "d became candidate at term 7"), (second + 1, "d became leader at term 7")]}
@@ -147,6 +150,11 @@ BESIDE_A_LOST_QUORUM = {
     "no permission": ({"kubelet": repeat(FORBIDDEN, 65, 120, 5)}, "unknown"),
     "a panic of a kubelet": ({"kubelet": [*TIMEOUTS, (121, "panic: no")]}, "unknown"),
     "a panic about a timeout": ({"kubelet": [*TIMEOUTS, (121, "panic: the plugin has timed out")]}, "unknown"),
+    "a timeout that ends a scheduler": (
+        {"kube-scheduler": [*LEADER, (72, LOSES), (75, ATTEMPTS), (121, "panic: timed out")]},
+        "unknown",
+    ),
+    "a panic of a member": ({"cp-b": three(b=[(50, "panic: no")])["cp-b"]}, "unknown"),
     "a panic of a server": ({"kube-apiserver": [*WITHOUT_ETCD, (121, "panic: no")]}, "unknown"),
     "a panic of a scheduler": ({"kube-scheduler": [*LEADER, (72, LOSES), (75, ATTEMPTS), (121, "panic: no")]}, "unknown"),
 }
@@ -202,3 +210,29 @@ def test_a_start_of_minikube_needs_a_log_of_its_control_plane(tmp_path):
     outcome = kubeproof.check(tmp_path)
     assert outcome.verdict is Verdict.UNKNOWN
     assert "minikube start" in outcome.message
+    assert saved(tmp_path, three(), klog).verdict is Verdict.UNKNOWN
+    assert saved(tmp_path, {"kube-apiserver": [(40, SERVES), (41, SYNCED)]}, klog).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("lines", "start"),
+    [
+        ([(60, REFUSED), *repeat(REFUSED, 110, 130, 5)], 60),
+        ([(60, REFUSED), (105, BEGINS), *repeat(REFUSED, 110, 130, 5)], 110),
+        ([(60, REFUSED), *repeat(NO_HEARTBEAT, 110, 130, 5)], 110),
+    ],
+    ids=["an informer backs off", "a restart", "other requests"],
+)
+def test_only_the_pause_of_an_informer_belongs_to_a_failure(tmp_path, lines, start):
+    def restart(time, text):
+        is_next = (105, BEGINS) in lines and time >= BEGIN + timedelta(seconds=105)
+        return klog(time, text).replace("  1 ", "  2 ") if is_next else klog(time, text)
+
+    [outage] = saved(tmp_path, {"kubelet": lines}, restart).details.incident.outages
+    assert outage.end - outage.start == 130 - start
+
+
+def test_a_replica_that_has_handed_over_is_not_blamed_for_its_successor(tmp_path):
+    successor = [(45, ATTEMPTS), (53, ACQUIRES), (90, LOSES)]
+    result = check(tmp_path / "logs", {"kube-scheduler-cp-a": [*LEADER, (50, TERMINATES)], "kube-scheduler-cp-b": successor})
+    assert [gap.reason.split()[0] for gap in result.gaps if gap.properties] == ["kube-scheduler-cp-b"]

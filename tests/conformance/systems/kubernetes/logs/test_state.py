@@ -362,9 +362,13 @@ def test_a_lost_leader_is_no_gap_if_the_logs_show_what_follows(tmp_path, logs):
     ("logs", "subject", "code"),
     [
         ({"cp-b": FOLLOWER}, "quorum", 0),
-        ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api", 0),
+        ({"cp-b": FOLLOWER, "api": [(40, SERVES), *repeat(NO_STORE, 62, 200)]}, "api gets no response in time", 0),
         (three([(40, RAISED), *STEPS_DOWN], loses("b"), loses("c")), "alarm", 2),
-        ({"cp-b": three(b=loses("b", 4000))["cp-b"], "one": [*HOLDER, (45, "panic: no")]}, "election kube-system/kcm", 2),
+        (
+            {"cp-b": three(b=loses("b", 4000))["cp-b"], "one": [*HOLDER, (45, "panic: no")]},
+            "election kube-system/kcm crashes with no",
+            2,
+        ),
     ],
     ids=["quorum", "api", "alarm", "an older outage"],
 )

@@ -13,6 +13,8 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     subtract,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import FAILED_ATTEMPTS, RETRY_S
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import RECENT_S, Symptom
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error, shorten_error
 
 Locate = Callable[[int], tuple[str, int]]
 
@@ -33,4 +35,6 @@ def find_failing_writes(audited: Audited, end: float, locate: Locate) -> Iterato
     if len(failures) >= FAILED_ATTEMPTS:
         first, last = failures[0], failures[-1]
         if last.time - first.time >= LASTING_S and end - last.time <= RETRY_S:
-            yield Period(Subject.API, "", Status.DOUBTFUL, first.time, last.time, True, locate(first.place))
+            recent = (shorten_error(line.message) for line in reversed(failures) if last.time - line.time <= RECENT_S)
+            period = Period(Subject.API, "", Status.DOUBTFUL, first.time, last.time, True, locate(first.place))
+            yield period.show(Symptom(max(recent, key=rate_error)))

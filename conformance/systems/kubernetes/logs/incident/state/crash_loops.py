@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     open_period,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import is_crash, is_work
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import read_symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MANAGER, Kind
 
@@ -52,7 +53,7 @@ def find_crash_loops(
         # One crash and a takeover are an ordinary failover.
         if len(loop) > 1 or (over == inf and _logs_its_work(lease) and not leader.has_worked):
             period = open_period(Subject.ELECTION, lease, Status.DOUBTFUL, loop[0][1])
-            yield period._replace(end=leader.crash.time).last_until(over)
+            yield period._replace(end=leader.crash.time).show(read_symptom(leader.crash)).last_until(over)
         loop = []
 
 

@@ -1,7 +1,7 @@
 """Tells which failures are only the effects of another, so that the key which accepts that one covers them, too.
 
 Without a quorum, the requests of all clients time out, and the leaders lose their Leases. But it explains no rejected
-certificate, no crash with another error, and nothing that has failed before.
+certificate, no crash of a client, and nothing that has failed before.
 """
 
 import re
@@ -11,7 +11,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import OVER_QUOTA, Depth, classify_error
 
 _CAUSES = (Subject.QUORUM, Subject.ALARM, Subject.API)
-_PROCESS_OF = {Subject.API: Subject.API_SERVER, Subject.ELECTION: Subject.CANDIDATE}
+_EFFECTS = (Subject.API, Subject.ELECTION, Subject.WITNESS)
 _UNANSWERED = re.compile(
     r"^$|rpc error|etcdserver: |deadline|[Tt]imeout(?!=)|timed out|the server \w+ (?:\w+ )?unable|election lost"
 )
@@ -21,14 +21,12 @@ _UNCONNECTED = re.compile(r"connection refused|connection reset|\bEOF\b")
 
 def is_effect(failure: Period, causes: Sequence[Period], processes: Sequence[Period]) -> bool:
     """Whether one of some open failures explains another. `processes` are the open failures of the witnesses."""
-    if (failure.subject, failure.value) == (Subject.WITNESS, Status.CRASHED):
+    if failure.subject is not Subject.API and any(symptom.is_crash for symptom in failure.symptoms):
         return False  # A client retries after a timeout, so its crash needs a key of its own, whatever its last error is.
-    # A service has only the first error of its processes, and a later one may have another cause.
-    own = [period for period in processes if period.subject is _PROCESS_OF.get(failure.subject)]
     has_server_exited = any(period.subject is Subject.API_SERVER and period.value != Status.FAILING for period in processes)
-    return failure.subject in (*_PROCESS_OF, Subject.WITNESS) and any(
+    return failure.subject in _EFFECTS and any(
         _precedes(cause, failure)
-        and all(_explains(cause, period.error, has_server_exited=has_server_exited) for period in (failure, *own))
+        and all(_explains(cause, symptom.error, has_server_exited=has_server_exited) for symptom in failure.symptoms)
         for cause in causes
     )
 

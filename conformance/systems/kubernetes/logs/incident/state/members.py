@@ -199,7 +199,7 @@ def _join_crashes(periods: Sequence[Period]) -> list[Period]:
     joined: list[Period] = []
     for period in periods:
         if joined and joined[-1].value == period.value == Status.CRASHED:
-            joined[-1] = joined[-1]._replace(end=period.end, is_open=period.is_open)
+            joined[-1] = joined[-1]._replace(end=period.end, is_open=period.is_open, symptoms=period.symptoms)
         else:
             joined.append(period)
     return joined

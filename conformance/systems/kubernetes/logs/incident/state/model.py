@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.incident.state import alarms, holders, members, quorum, servers, splits, stalls
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import Period, Status, Subject
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import join_files
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import is_crash, join_files
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.service import find_troubles
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.stores import Store
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.successors import doubt_exits
@@ -13,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses impo
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.writes import Writes
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MINIKUBE
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import API_SERVER, MINIKUBE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import ELECTED
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
@@ -79,7 +79,9 @@ def build_state(
     if outside := bystanders - candidates:
         remarks.append(describe_bystanders(outside))
     names = watched | {member for name, member in of_stores.items() if name not in watched}
-    names = names or {name for name in components if name.endswith(MINIKUBE)}  # Its control plane has left no log.
+    if not any(API_SERVER in witness.roles for witness in witnesses):  # Other logs do not show that minikube has started it.
+        starts = {name: lines for name, lines in components.items() if name.endswith(MINIKUBE)}
+        names |= {name for name, lines in starts.items() if not names or any(map(is_crash, lines))}
     return State([*periods, *troubles.periods], found, [*elections, *troubles.unsettled], sorted(names), end, remarks)
 
 

@@ -7,6 +7,7 @@ from math import inf
 from operator import attrgetter, itemgetter
 from typing import NamedTuple
 
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import Symptom, read_symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 
 Span = tuple[float, float]
@@ -84,6 +85,8 @@ class Period(NamedTuple):
     """The error that its lines state."""
     cause: str = ""
     """Why it lasts, if the logs show that."""
+    symptoms: frozenset[Symptom] = frozenset()
+    """How its processes fail at its end."""
 
     @property
     def span(self) -> Span:
@@ -102,6 +105,10 @@ class Period(NamedTuple):
         """Whether it is in force at some time of a span."""
         return self.start <= span[1] and span[0] < self.span[1]
 
+    def show(self, symptom: Symptom) -> Period:
+        """Return it with the symptom that has replaced its first one."""
+        return self._replace(symptoms=frozenset([symptom]))
+
     def close(self) -> Period:
         """Return it as ended with the last line that shows it."""
         return self.last_until(self.end)
@@ -115,7 +122,8 @@ class Period(NamedTuple):
 
 def open_period(subject: Subject, name: str, value: str, line: Entry) -> Period:
     """Return the period that a line starts."""
-    return Period(subject, name, value, line.time, line.last_time, True, line.place, line.error)
+    symptoms = frozenset([read_symptom(line)])
+    return Period(subject, name, value, line.time, line.last_time, True, line.place, line.error, symptoms=symptoms)
 
 
 def unite(spans: Iterable[Span]) -> list[Span]:
@@ -158,9 +166,10 @@ def merge(periods: Iterable[Period], pause_s: float = 0.0) -> list[Period]:
     for period in sorted(periods, key=get_start):
         if merged and period.start <= merged[-1].span[1] + pause_s:
             first = merged[-1]
-            merged[-1] = first._replace(
-                end=max(first.end, period.end), is_open=first.is_open or period.is_open, error=first.error or period.error
-            )
+            is_open = first.is_open or period.is_open
+            symptoms = frozenset(symptom for part in (first, period) if part.is_open == is_open for symptom in part.symptoms)
+            end = max(first.end, period.end)
+            merged[-1] = first._replace(end=end, is_open=is_open, error=first.error or period.error, symptoms=symptoms)
         else:
             merged.append(period)
     return merged

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     Subject,
     open_period,
 )
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import find_last_symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILS_TO_START, FAILURES, Kind
@@ -76,7 +77,7 @@ def find_failing(subject: Subject, name: str, errors: Sequence[Entry], end: floa
             error = max((error.error for error in run), key=rate_error)
             pause_s = max((later.time - earlier.last_time for earlier, later in pairwise(run)), default=0.0)
             is_open = end - last <= min(RETRY_S, max(OVERDUE_S, 2 * pause_s))
-            yield period._replace(end=last, is_open=is_open, error=error)
+            yield period._replace(end=last, is_open=is_open, error=error).show(find_last_symptom(run))
         run = []
 
 
@@ -141,7 +142,7 @@ def find_exits(subject: Subject, name: str, lines: Sequence[Entry], is_back: Cal
         previous = exits[-1] if exits else None
         is_same_process = exited is not None and not is_of_next_process(line, exited)
         if previous and previous.value == period.value == Status.CRASHED and line.time - previous.span[1] < RETRY_S:
-            exits[-1] = previous._replace(end=line.time, is_open=True)
+            exits[-1] = previous._replace(end=line.time, is_open=True, symptoms=period.symptoms)
         elif previous is None or not previous.is_open:
             exits.append(period)
         elif not is_same_process or line.time - previous.start > RETRY_S:  # Otherwise this is an error of the shutdown.

@@ -34,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes impo
     require_survival,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.quorum import find_written
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import find_last_symptom, read_symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import API_SERVER, NO_LEADER, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import find_roles, is_named_after
@@ -116,6 +117,7 @@ def _split_at_stuck_start(period: Period, lines: Sequence[Entry]) -> list[Period
     if not errors:
         return [period]
     failing = open_period(Subject.API_SERVER, period.name, Status.FAILING, errors[0])
+    failing = failing.show(read_symptom(errors[-1]) if is_crash(errors[-1]) else find_last_symptom(errors))
     return [period.last_until(start.time), failing._replace(start=start.time, end=errors[-1].last_time, is_open=period.is_open)]
 
 

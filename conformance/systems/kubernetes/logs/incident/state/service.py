@@ -35,6 +35,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes impo
     is_of_next_process,
 )
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.servers import STALE_S, list_general_errors
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import find_last_symptom
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.witnesses import Witness
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import is_access_error, rate_error
@@ -79,7 +80,11 @@ def find_troubles(
         if failure is None or plane.has_outage_of(witness) or any(_may_succeed(witness, other) for other in running):
             continue
         is_outage = failure.value in (Status.CRASHED, Status.LOST) or failure.duration_s >= LASTING_S
-        if not plane.has_substitute(witness, failure, running):
+        # A replica that was shut down has done its part once another has taken over, even if that one fails later.
+        successors = [
+            other for other in witnesses if failure.value == Status.STOPPED and _has_taken_over(other, witness, failure)
+        ]
+        if not plane.has_substitute(witness, failure, [*running, *successors]):
             (troubles.periods if is_outage else troubles.unsettled).append(failure)
         elif is_outage and failure.value == Status.FAILING and not plane.is_known(failure):
             subject = Subject.API_SERVER if API_SERVER in witness.roles else Subject.CANDIDATE
@@ -136,8 +141,8 @@ class _ControlPlane:
         exits = [line for line in series if _is_exit(line)]
         error = max((line.error for line in reversed(series + exits)), key=rate_error)
         if exits and last - exits[-1].time < LASTING_S:
-            value = Status.CRASHED if is_crash(exits[-1]) else Status.LOST
-            return open_period(Subject.WITNESS, witness.name, value, exits[-1])._replace(end=last, error=error)
+            exited = open_period(Subject.WITNESS, witness.name, Status.CRASHED, exits[-1])._replace(end=last, error=error)
+            return exited if is_crash(exits[-1]) else exited._replace(value=Status.LOST).show(find_last_symptom(series))
         # A process that has worked gets over a few errors in silence.
         is_brief = last - series[0].time < LASTING_S and served > -inf and not _is_starting(witness, served)
         if not exits and (is_brief or sum(line.count for line in series) < FAILED_ATTEMPTS):
@@ -148,7 +153,8 @@ class _ControlPlane:
             backs_off = series[-1].kind is Kind.ERROR and not is_of_next_process(following, line)
             if following.time - line.last_time > RETRY_S and not backs_off:
                 first = following
-        return open_period(Subject.WITNESS, witness.name, Status.FAILING, first)._replace(end=last, error=error)
+        failing = open_period(Subject.WITNESS, witness.name, Status.FAILING, first)
+        return failing._replace(end=last, error=error).show(find_last_symptom(series))
 
     def _find_last_service(self, witness: Witness) -> float:
         """Return when a witness has last worked. Of a server or a candidate, the known periods tell when it is back."""
@@ -208,7 +214,7 @@ class _ControlPlane:
         return bool(witness.roles) and all(any(self._list_substitutes(witness, role, failure, others)) for role in witness.roles)
 
     def _list_substitutes(self, witness: Witness, role: str, failure: Period, others: Sequence[Witness]) -> Iterator[str]:
-        replicas = [other for other in others if role in other.roles]
+        replicas = [other for other in others if role in other.roles and not other.may_be_extension]
         if role == API_SERVER:
             yield from (other.name for other in replicas if failure.end - other.lines[-1].time < STALE_S)
             return
@@ -272,6 +278,10 @@ def _find_last_tenure(witness: Witness) -> float:
     """Return the last time at which a log shows its process as leader."""
     kinds = (Kind.ACQUIRES, Kind.RENEWS, Kind.WORKS)
     return max((line.time for line in witness.lines if line.kind in kinds), default=-inf)
+
+
+def _has_taken_over(other: Witness, witness: Witness, stop: Period) -> bool:
+    return other is not witness and API_SERVER not in witness.roles and _find_last_tenure(other) > stop.start
 
 
 def _may_succeed(earlier: Witness, later: Witness) -> bool:

@@ -10,15 +10,15 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import note_tested, try_accept
+from kubeproof.conformance.run.settings.acceptance import is_accepting, note_tested, reject_wide_key, try_accept
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.effects import is_effect
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.keys import list_keys, name_failure
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.outages import Outage, accompanies, find_shutdown
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import LAG_S, Period, Status, Subject
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.splits import Side, Split
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.wording import describe_period
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import classify_error
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import MINIKUBE
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ONE_STORE, RECOVERS, Outcomes
 
@@ -79,7 +79,9 @@ def account_for_state(
     for id_, parts, describe in lasting:
         # Each part with a cause of its own needs a key. The first one stands for the others in the result.
         own = [part for part in parts if not is_effect(part, causes, processes)]
-        new = [part for part in own if not _try_accept(id_, part, describe(part, " UTC"), account)]
+        new = [
+            part for part in own if not _try_accept(id_, part, list_keys(id_, part, processes), describe(part, " UTC"), account)
+        ]
         gaps += [Gap(GapKind.UNSETTLED, describe(part, " UTC"), (id_,), part.place) for part in new[:1]]
     account.gaps[:0] = gaps
     has_recovered = bool(outages) or (bool(failures) and not any(period.is_open for period in failures))
@@ -99,24 +101,22 @@ def account_for_state(
         elif not gaps:  # A replica stands in for it, the cluster is shut down, or the user accepts its failure.
             account.excused.add(subject)
     # Logs without the outage may be of another cluster or test, so only its end shows that it is gone.
-    ended = {_make_key(RECOVERS, period) for outage in outages for period in (outage.main, *outage.others) if not period.is_open}
-    note_tested(ended.__contains__)
+    ended = [period for outage in outages for period in (outage.main, *outage.others) if not period.is_open]
+    note_tested({key for period in ended for key in list_keys(RECOVERS, period)}.__contains__)
 
 
-def _make_key(id_: str, period: Period) -> str:
-    """Return what fails. The key of a process also says how, so that it hides no failure with another cause."""
-    key = f"{id_}: {period.subject} {period.name}".strip()
-    if period.subject is not Subject.WITNESS:
-        return key
-    known = classify_error(period.error)
-    return f"{key} {known.meaning if known else period.value}"
-
-
-def _try_accept(id_: str, period: Period, sentence: str, account: Account) -> bool:
-    is_accepted = try_accept(Finding(id_, sentence), account, _make_key(id_, period))
-    if is_accepted:
+def _try_accept(id_: str, period: Period, keys: Sequence[str | None], sentence: str, account: Account) -> bool:
+    """Return whether the user accepts all causes of a failure."""
+    if period.subject in (Subject.API, Subject.ELECTION):
+        for key in keys:
+            reject_wide_key(name_failure(id_, period), key)
+    accepted = [key is not None and try_accept(Finding(id_, sentence), account, key) for key in keys]
+    if any(accepted):
         account.outside[id_] = "the file of --accepted allows that the logs end in this state"
-    return is_accepted
+    if None in keys and is_accepting():
+        why = f"{sentence}, which cannot be accepted: its lines do not tell it from a failure with another cause"
+        account.gaps.append(Gap(GapKind.FAILED_WORK, why, (id_,), period.place))
+    return all(accepted)
 
 
 def _may_be_same_event(outage: Period, unsettled: Period) -> bool:

@@ -36,6 +36,8 @@ class Witness(NamedTuple):
     name: str
     roles: frozenset[str]
     lines: Sequence[Entry]
+    may_be_extension: bool
+    """An extension API server has the same libraries as kube-apiserver, but stands in for none."""
 
 
 def find_witnesses(components: Mapping[str, Sequence[Entry]]) -> Iterator[Witness]:
@@ -46,12 +48,13 @@ def find_witnesses(components: Mapping[str, Sequence[Entry]]) -> Iterator[Witnes
             continue
         found = find_roles(name, lines) | find_roles(name, ())  # An API server may hold a Lease, too.
         roles = frozenset(program for program in OF_KUBERNETES if any(is_named_after(role, program) for role in found))
-        if not found and (_stores_objects(lines) or any(line.hint == LOSES_EVENTS for line in lines)):
+        serves_an_api = not found and (_stores_objects(lines) or any(line.hint == LOSES_EVENTS for line in lines))
+        if serves_an_api:
             roles = frozenset([API_SERVER])
         # A log that tells neither by its name nor by its lines whose it is may be that of a component.
         is_unknown = not found and (is_anonymous(lines[0].log) or has_vague_name(lines[0].log))
         if roles or is_unknown or _runs_kubelet(name, lines):
-            yield Witness(name, roles, lines)
+            yield Witness(name, roles, lines, may_be_extension=serves_an_api and not is_unknown)
 
 
 def _stores_objects(lines: Sequence[Entry]) -> bool:

@@ -4,8 +4,8 @@ client-go's leader election logs when it acquires a Lease and when it fails to r
 writes, such as "Successfully bound pod", that gives each process a period in which it believed to be leader: a `Belief`. Two
 beliefs that overlap by more than clocks may differ are a violation.
 
-If an overlap may be an artifact of time zones, of a missing file, or of several processes in one file, the verdict is
-`unknown`.
+If an overlap may be an artifact of time zones, of a missing file, of several processes in one file, or of two clusters, the
+verdict is `unknown`.
 """
 
 from collections import defaultdict
@@ -24,6 +24,10 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes i
 _ENDS = (Kind.FAILS, Kind.EXITS, Kind.STOPS)
 ZONES_DIFFER_S = 14 * 60
 """An overlap of this length may be the difference of two time zones, which is at least a quarter of an hour."""
+AT_ONCE_S = 1.0
+"""A candidate that has its Lease so soon after its start has found it free. Otherwise it would have waited for its expiry."""
+NOTICE_S = 30.0
+"""A running leader notices within this time that another process has its Lease."""
 
 
 @dataclass(slots=True, eq=False)
@@ -32,7 +36,7 @@ class Belief:
 
     `first` is its acquisition, or the first line of a log that starts later. `is_given_up` means that it steps down at `last`.
     Otherwise its log just ends, or continues with a `restart`. `is_mixed` means that its log has several processes with the
-    same pid, so `first` and `last` may be from different ones.
+    same pid, so `first` and `last` may be from different ones. `has_found_free` means that it has not had to wait.
     """
 
     lease: str
@@ -41,6 +45,7 @@ class Belief:
     is_given_up: bool = False
     restart: Entry | None = None
     is_mixed: bool = False
+    has_found_free: bool = False
 
     @property
     def name(self) -> str:
@@ -94,12 +99,14 @@ def _track_beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
     held: dict[tuple[str, str], Belief] = {}
     first_of: dict[str, Entry] = {}
     waiting: set[tuple[str, str]] = set()
+    attempts: dict[tuple[str, str], float] = {}
     latest: dict[str, Belief] = {}
     for entry in entries:
         key = (entry.pid, entry.other)
         first = first_of.setdefault(entry.pid, entry)
         if entry.kind is Kind.ATTEMPTS:
             waiting.add(key)
+            attempts[key] = entry.time
             for belief in held.values():
                 if belief.lease == entry.other and belief.restart is None and entry.time > belief.last.time:
                     belief.restart = entry
@@ -112,6 +119,7 @@ def _track_beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
         elif entry.kind is Kind.ACQUIRES or (entry.kind in (Kind.RENEWS, Kind.FAILS) and key not in held and key not in waiting):
             waiting.add(key)
             held[key] = latest[entry.pid] = Belief(entry.other, entry if entry.kind is Kind.ACQUIRES else first, entry)
+            held[key].has_found_free = key in attempts and entry.time - attempts[key] < AT_ONCE_S
             yield held[key]
         if entry.kind in (Kind.RENEWS, *_ENDS):
             # A line that names no Lease, such as a shutdown, concerns all that the process holds.
@@ -128,13 +136,19 @@ def _track_beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
 def find_overlapping_beliefs(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
     """Yield each stale leader, with the successor that has acquired the Lease while it still believed to hold it."""
     for former, successor in pairwise(beliefs):
-        if _outlasts_takeover(former, successor) and not _may_be_two(former, successor):
+        if _outlasts_takeover(former, successor) and not (_may_be_two(former, successor) or _may_be_apart(former, successor)):
             yield former, successor
 
 
 def _may_be_two(former: Belief, successor: Belief) -> bool:
     """Whether the late line of a former leader may be that of another process."""
     return former.is_mixed or (former.last.log, former.last.pid) == (successor.first.log, successor.first.pid)
+
+
+def _may_be_apart(former: Belief, successor: Belief) -> bool:
+    """Whether two leaders may be of two clusters, since neither has met the other at its Lease, and both have long led."""
+    has_noticed = former.last.kind in (Kind.FAILS, Kind.EXITS)
+    return successor.has_found_free and not has_noticed and former.last.time - successor.first.time > NOTICE_S
 
 
 def _outlasts_takeover(former: Belief, successor: Belief) -> bool:
@@ -186,6 +200,9 @@ def _find_doubt(former: Belief, successor: Belief, *, is_alone: bool) -> str:
     if _outlasts_takeover(former, successor) and _may_be_two(former, successor):
         place = f"{former.last.log.path}:{former.last.line}"
         return f"{place} may be of any of the processes in that file, whose times go back: save each pod's log apart"
+    if _may_be_apart(former, successor):
+        both = f"{successor.name} finds Lease {former.lease} free, while {former.name} holds it and notices nothing"
+        return f"{both}, so they may be of two clusters: keep the logs of each in a folder of their own, or add the audit log"
     if successor.first.kind is not Kind.ACQUIRES:
         has_ended = (former.is_given_up or former.restart) and former.last.time < successor.last.time + 1
         if has_ended or former.first.kind is not Kind.ACQUIRES or successor.last.time - former.first.time <= CLOCKS_DIFFER_S:
