@@ -5,15 +5,15 @@ from typing import NamedTuple
 
 from kubeproof.conformance.outages.advice.fixes import Advice, advise
 from kubeproof.conformance.outages.advice.locating import locate_failure
-from kubeproof.conformance.outages.advice.severity import name_hazard
+from kubeproof.conformance.outages.advice.severity import has_stuck_clients
 from kubeproof.conformance.outages.bounds.outages import OutageBound
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.records import ENDPOINT
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, find_hazard_entry, name_entry
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.evidence import Place
-from kubeproof.conformance.run.results.details.failover import Concern, Excess
+from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS, Concern, Excess
 from kubeproof.conformance.run.results.findings import Finding
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.sentences import format_object_name
@@ -33,6 +33,8 @@ class Objection(NamedTuple):
     doubt: str = ""
     hazard: str = ""
     """Its id, if it is only a hazard."""
+    is_stuck: bool = False
+    """Whether it is the hazard `stuck_clients`, even if the user forbids or accepts that."""
 
     def state_cause(self) -> str:
         """Return the effect with its reason."""
@@ -48,16 +50,23 @@ class Objection(NamedTuple):
 
     def find_entry(self, spec: ClusterSpec, failure: Failure) -> str | None:
         """Return the entry of `accept` that covers it. One without a property covers only the limits of its row."""
-        entries = [name_entry(self.property, failure.name)]
-        if self.property in spec.limits:
+        entries: list[str | None] = [name_entry(self.property, failure.name)]
+        if self.is_stuck:
+            entries.append(find_hazard_entry(spec, STUCK_CLIENTS, failure.name))
+        elif self.property in spec.limits:
             entries.append(failure.name)
         return next((entry for entry in entries if entry in spec.accepted and self.is_excusable()), None)
 
     def classify(self, spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Objection:
         """Return it with the id of its hazard, if it is one."""
-        if not self.is_excusable() or self.is_accepted(spec, failure):
+        if not (
+            self.is_excusable() and has_stuck_clients(spec, failure, self.property, [outages[name] for name in self.outages])
+        ):
             return self
-        return self._replace(hazard=name_hazard(spec, failure, self.property, [outages[name] for name in self.outages]))
+        stuck = self._replace(is_stuck=True)
+        if STUCK_CLIENTS in spec.forbidden or stuck.is_accepted(spec, failure):
+            return stuck
+        return stuck._replace(hazard=STUCK_CLIENTS)
 
     def make_account(self) -> Account:
         """Return it as a gap or a finding."""
@@ -109,10 +118,17 @@ def object_to_untimed_address(spec: ClusterSpec, outage: OutageBound) -> Objecti
     return Objection(outage.limit, GapKind.UNSETTLED, [outage.name], effect, reason, advice, headline)
 
 
-def list_uncovered(spec: ClusterSpec, failure: Failure, objections: Iterable[Objection]) -> Iterator[Concern]:
-    """Yield a concern for each objection to an accepted row that needs an entry of its own."""
-    for objection in objections if failure.name in spec.accepted else ():
+def list_uncovered(
+    spec: ClusterSpec, failure: Failure, objections: Iterable[Objection], effects: Iterable[Concern]
+) -> Iterator[Concern]:
+    """Yield a concern for each property or forbidden hazard of an accepted row that needs an entry of its own."""
+    if failure.name not in spec.accepted:
+        return
+    names = [effect.hazard for effect in effects if effect.property]
+    for objection in objections:
         if objection.is_excusable() and not (objection.hazard or objection.is_accepted(spec, failure)):
-            sentence = f'`accept` covers only the limits of "{failure.name}", and not {objection.property}'
-            fix = f'if you can live with that too, add the entry "{name_entry(objection.property, failure.name)}"'
-            yield Concern(sentence, [], [spec.lines.locate_key("accept")], fix)
+            names.append(STUCK_CLIENTS if objection.is_stuck else objection.property)
+    for name in dict.fromkeys(filter(None, names)):
+        sentence = f'`accept` covers only the limits of "{failure.name}", and not {name}'
+        fix = f'if you can live with that too, add the entry "{name_entry(name, failure.name)}"'
+        yield Concern(sentence, [], [spec.lines.locate_key("accept")], fix)

@@ -53,7 +53,7 @@ from kubeproof.conformance.outages.inputs.periods import Period, find_longest, f
 from kubeproof.conformance.outages.inputs.plane import API_WRITES, SERVICE_WRITES, Plane
 from kubeproof.conformance.outages.inputs.reading import read_spec
 from kubeproof.conformance.outages.inputs.records import ELECTED, KUBELET
-from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec
+from kubeproof.conformance.outages.inputs.spec import LEADER, PODS_REPLACED, ClusterSpec, find_hazard_entry
 from kubeproof.conformance.outages.inputs.workloads import Loss
 from kubeproof.conformance.outages.leadership import check_overlaps, check_rollouts, list_blocked_rollouts, list_rollouts
 from kubeproof.conformance.outages.objections import Objection, list_uncovered, object_to_untimed_address
@@ -280,10 +280,9 @@ class Checker:
         account.findings += [Finding(defect.property, defect.reasons[0]) for defect in self._defects if defect.property]
         effects = [*list_effects(spec, failure, outages[API_WRITES])]
         account.findings += [Finding(concern.property, concern.sentence) for concern in effects if concern.property]
-        if failure.name in spec.accepted:
-            effects = [structs.replace(concern, is_accepted=bool(concern.hazard)) for concern in effects]
-            borne = [Finding[str, object](concern.hazard, concern.sentence) for concern in effects if concern.is_accepted]
-            account.findings += [accept(finding, failure.name, spec.accepted[failure.name]) for finding in borne]
+        for concern in effects:
+            if entry := find_hazard_entry(spec, concern.hazard, failure.name):
+                account.findings.append(accept(Finding(concern.hazard, concern.sentence), failure.name, spec.accepted[entry]))
         objections = [objection.classify(spec, failure, outages) for objection in objections]
         objections.sort(key=lambda objection: (bool(objection.hazard), objection.gap is not None))
         reasons = [finding.excuse.effect for finding in account.findings if finding.excuse]
@@ -322,7 +321,7 @@ class Checker:
             forces_election=any(Bounds(spec.plane, outages[API_WRITES].schedule).list_disruptions()),
             degraded=[text for defect in self._defects for text in defect.reasons] + [each.message for each in versions.findings],
             unsafe_timers=["; ".join([each.sentence, *each.reasons, each.fix]) for each in self._unsafe_timers],
-            concerns=[*self._concerns, *effects, *list_uncovered(spec, failure, objections)],
+            concerns=[*self._concerns, *effects, *list_uncovered(spec, failure, objections, effects)],
             clause=failure.clause,
             is_implied=failure.is_implied,
             within=[*failure.within],

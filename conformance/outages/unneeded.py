@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
-from kubeproof.conformance.run.results.details.failover import Concern, FailoverDetails
+from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS, Concern, FailoverDetails
 from kubeproof.conformance.run.results.result import Result
 
 FIX = "remove it, since it would hide an outage if that came back"
@@ -14,6 +14,7 @@ def warn_of_unneeded(results: Sequence[Result], spec: ClusterSpec) -> None:
     rows = [result.get_details(FailoverDetails) for result in results]
     unsettled = [row for row, result in zip(rows, results, strict=True) if row.accepted is not None or not result]
     needed = {name for row in unsettled for name in (row.failure, *row.within)}
+    needed |= {name_entry(STUCK_CLIENTS, name) for name in needed}
     needed |= {name_entry(excess.property, row.failure) for row in rows for excess in row.excesses}
     for row in rows:
         for entry in spec.accepted:

@@ -6,7 +6,8 @@ from kubeproof.conformance.outages.advice.effects import list_effects
 from kubeproof.conformance.outages.bounds.outages import bound_failure
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.plane import API_WRITES
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
+from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS
 
 
 def extend_accepted(spec: ClusterSpec) -> dict[str, str]:
@@ -17,6 +18,8 @@ def extend_accepted(spec: ClusterSpec) -> dict[str, str]:
         for loss in [rows[name] for name in failure.within if name in accepted]:
             if (failure.is_process_loss or failure.is_implied) and _is_no_worse(spec, failure, loss):
                 accepted.setdefault(failure.name, accepted[loss.name])
+                if (hazard := name_entry(STUCK_CLIENTS, loss.name)) in accepted:
+                    accepted.setdefault(name_entry(STUCK_CLIENTS, failure.name), accepted[hazard])
     return accepted
 
 

@@ -17,7 +17,7 @@ from kubeproof.conformance.outages.inputs.lines import Lines
 from kubeproof.conformance.outages.inputs.periods import find_longest
 from kubeproof.conformance.outages.inputs.plane import Plane
 from kubeproof.conformance.outages.inputs.records import KUBELET, Endpoint
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, find_hazard_entry
 from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS, Concern
 from kubeproof.conformance.run.text.english import format_count
@@ -32,8 +32,12 @@ def list_effects(spec: ClusterSpec, failure: Failure, writes: OutageBound) -> It
     if writes.worst.end == inf:
         return
     for concern in (*_list_stranded_nodes(spec, failure, writes), *_list_crash_loops(spec, writes)):
-        is_forbidden = concern.hazard in spec.forbidden and failure.name not in spec.accepted
-        yield structs.replace(concern, property=concern.hazard) if is_forbidden else concern
+        if find_hazard_entry(spec, concern.hazard, failure.name):
+            yield structs.replace(concern, is_accepted=True)
+        elif concern.hazard in spec.forbidden:
+            yield structs.replace(concern, property=concern.hazard)
+        else:
+            yield concern
 
 
 def _list_crash_loops(spec: ClusterSpec, writes: OutageBound) -> Iterator[Concern]:

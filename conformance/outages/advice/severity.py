@@ -17,9 +17,14 @@ from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS
 
 def name_hazard(spec: ClusterSpec, failure: Failure, limit: str, outages: Collection[OutageBound]) -> str:
     """Return the id of the hazard that some outages without an end are, or nothing if they fail the check of their `limit`."""
-    if not failure.is_implied or spec.limits.get(limit, inf) < inf or STUCK_CLIENTS in spec.forbidden:
-        return ""
-    return "" if failure.is_process_loss and not needs_bad_luck(spec, failure, outages) else STUCK_CLIENTS
+    return STUCK_CLIENTS if STUCK_CLIENTS not in spec.forbidden and has_stuck_clients(spec, failure, limit, outages) else ""
+
+
+def has_stuck_clients(spec: ClusterSpec, failure: Failure, limit: str, outages: Collection[OutageBound]) -> bool:
+    """Whether some outages fail the check only if the user forbids that hazard."""
+    if not failure.is_implied or spec.limits.get(limit, inf) < inf:
+        return False
+    return not failure.is_process_loss or needs_bad_luck(spec, failure, outages)
 
 
 def needs_bad_luck(spec: ClusterSpec, failure: Failure, outages: Collection[OutageBound]) -> bool:

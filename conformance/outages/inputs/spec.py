@@ -13,7 +13,7 @@ from kubeproof.conformance.outages.inputs.plane import API_WRITES, SERVICE_WRITE
 from kubeproof.conformance.outages.inputs.readers.facts import Facts, IgnoredScript, Tree
 from kubeproof.conformance.outages.inputs.records import Source
 from kubeproof.conformance.outages.inputs.workloads import Profile, Workloads
-from kubeproof.conformance.run.results.details.failover import ROLLOUT_COMPLETES, STEPS_ACCEPTED, TWO_LEADERS
+from kubeproof.conformance.run.results.details.failover import ROLLOUT_COMPLETES, STEPS_ACCEPTED, STUCK_CLIENTS, TWO_LEADERS
 from kubeproof.conformance.run.settings.configuration import reject_key
 from kubeproof.conformance.run.settings.names import explain_unknown_value
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -115,7 +115,8 @@ def read_limits(given: Description, plane: Plane, *, has_workloads: bool) -> dic
 def read_accepted(given: Description, spec: ClusterSpec) -> dict[str, str]:
     """Return the entries `ROW` and `PROPERTY on ROW` with their reasons. Raises InvalidKey for a name that is unknown."""
     accepted = given.accept if isinstance(given.accept, dict) else dict.fromkeys(given.accept, "")
-    properties = [*spec.limits, *[invariant.name for invariant in spec.invariants], STEPS_ACCEPTED, ROLLOUT_COMPLETES]
+    invariants = [invariant.name for invariant in spec.invariants]
+    properties = [*spec.limits, *invariants, STEPS_ACCEPTED, ROLLOUT_COMPLETES, STUCK_CLIENTS]
     for name in accepted:
         rows = [failure.name for failure in spec.list_failures(2 if " + " in name else 1)]
         if name in rows:
@@ -131,3 +132,11 @@ def read_accepted(given: Description, spec: ClusterSpec) -> dict[str, str]:
 def name_entry(property_: str, row: str) -> str:
     """Return the entry of `accept` for one property of one row."""
     return f"{property_} on {row}"
+
+
+def find_hazard_entry(spec: ClusterSpec, hazard: str, row: str) -> str | None:
+    """Return the entry of `accept` that covers a hazard of a row. A hazard that the user forbids must be named in it."""
+    entries = [name_entry(hazard, row)]
+    if hazard not in spec.forbidden:
+        entries.append(row)
+    return next((entry for entry in entries if hazard and entry in spec.accepted), None)
