@@ -102,7 +102,7 @@ def read_samples(found: DesignFile, path: str | Printed | None, limits: Limits) 
     manifests = [
         each._replace(value=json.loads(json.dumps(each.value, sort_keys=True))) for each in read_manifests([path], limits)
     ]
-    stand_ins = StandIns(found.design, [each.value for each in manifests])
+    stand_ins = StandIns(found.design, [variant for each in manifests for variant in _vary(each.value, found.design)])
     manifests = [each._replace(value=_conceal(each.value, found.design, stand_ins)) for each in manifests]
     samples = tuple(_read_sample(manifest, found) for manifest in manifests)
     present = set()
@@ -119,6 +119,19 @@ def read_samples(found: DesignFile, path: str | Printed | None, limits: Limits) 
     if not any(MANAGED in field.path for kind in found.design.kinds.values() for field in kind.fields.values()):
         samples = tuple(map(_register_node, samples))
     return Samples(str(path), samples, tuple(each.value for each in manifests))
+
+
+def _vary(written: Object, design: Design) -> Iterator[Object]:
+    """Yield a sample, and a part of an object of its kind for each value that its hints let users write."""
+    yield written
+    kind = written["kind"]
+    fields = _find_fields(design, kind)
+    for hint in VALUES, ONLY, WITH:
+        for key, entry in written[hint].items() if isinstance(written.get(hint), dict) else ():
+            if hint == WITH and isinstance(entry, dict):
+                yield entry | {"kind": kind}
+            elif isinstance(entry, list) and (path := _find_path(key, fields)) and None not in path:
+                yield from ((put({}, path, value) or {}) | {"kind": kind} for value in entry)
 
 
 def _conceal(written: Object, design: Design, stand_ins: StandIns) -> Object:

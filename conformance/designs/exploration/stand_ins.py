@@ -13,12 +13,11 @@ from typing import Any
 
 from kubeproof.conformance.designs.checker.mapping import FALSE_VALUES, find_real_kind
 from kubeproof.conformance.designs.checker.paths import Path, follow_path, parse_path
-from kubeproof.conformance.designs.exploration.comparisons import find_comparisons
+from kubeproof.conformance.designs.exploration.comparisons import Slot, find_comparisons
 from kubeproof.conformance.systems.kubernetes.objects.confidential import PLACEHOLDER, PROSE, Concealer, collect_values, conceal
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.impl.apiserver.registry.secret import JSON_KEYS
 from kubeproof.models.typed_store import Design
-from kubeproof.models.typed_store.terms import Field
 
 _BASE64 = (("Secret", "data"), ("ConfigMap", "binaryData"))
 
@@ -58,8 +57,7 @@ class StandIns:
             return real if concealed == real else self._concealer.placeholders.assign_number(real)
         if keys[:2] in _BASE64:
             with suppress(ValueError):
-                content = b64decode(real.replace("\n", ""), validate=True).decode(errors="backslashreplace")
-                return b64encode(self._replace_entry(keys[-1], content).encode()).decode()
+                return b64encode(self._replace_entry(keys[-1], _decode(real)).encode()).decode()
         if keys[:2] == ("Secret", "stringData"):
             return self._replace_entry(keys[-1], real)
         return self._for_prose.hide_copies(concealed) if keys[-1] in PROSE else concealed
@@ -71,16 +69,43 @@ class StandIns:
         return json.dumps({"hidden": placeholder}) if key in JSON_KEYS else placeholder
 
 
+def _decode(text: str) -> str:
+    """Undo base64. Raises ValueError."""
+    return b64decode(text.replace("\n", ""), validate=True).decode(errors="backslashreplace")
+
+
 def _find_shown(design: Design, samples: Sequence[Object]) -> Iterator[str]:
-    """Yield the texts that two compared fields share if one of them is shown anyway, as when an annotation names a Node."""
+    """Yield the texts that two fields which can meet share if one of them is shown anyway, as when a Secret names a Node."""
     concealed = [conceal(each) for each in samples]
-    for (field, _), others in find_comparisons(design).items():
-        for other in others:
-            if not isinstance(other, str):
-                yield from _read_texts(design, field, samples) & _read_texts(design, other[0], concealed)
+    comparisons = find_comparisons(design)
+    for slot in comparisons:
+        related = [slot]
+        for known in related:  # The list grows, since a value may be copied before it is compared.
+            related += {other for other in comparisons.get(known, ()) if not isinstance(other, str) and other not in related}
+        shown = {text for other in related[1:] for text in _read_texts(design, other, concealed)}
+        yield from shown.intersection(_read_texts(design, slot, samples))
 
 
-def _read_texts(design: Design, field: Field, samples: Sequence[Object]) -> set[str]:
+def _read_texts(design: Design, slot: Slot, samples: Sequence[Object]) -> Iterator[str]:
+    """Yield the values or the keys of a field as the design sees them."""
+    field, is_key = slot
     kinds = [real.name for kind in design.kinds.values() if field in kind.fields.values() and (real := find_real_kind(kind))]
-    values = [follow_path(each, parse_path(field.path)) for each in samples if each["kind"] in kinds]
-    return {value for value in values if isinstance(value, str)}
+    path = parse_path(field.path)
+    for sample in samples:
+        if sample["kind"] not in kinds:
+            continue
+        texts = _list_texts(follow_path(sample, path), is_key=is_key)
+        if (sample["kind"], *path[:1]) != ("Secret", "data"):
+            yield from texts
+            continue
+        yield from _list_texts(follow_path(sample, ("stringData", *path[1:])), is_key=is_key)
+        for text in texts:
+            with suppress(ValueError):
+                yield text if is_key else _decode(text)
+
+
+def _list_texts(value: Any, *, is_key: bool) -> list[str]:
+    """The items of a list are both the keys and the values of its map."""
+    if isinstance(value, dict):
+        value = [*value] if is_key else [*value.values()]
+    return [each for each in (value if isinstance(value, list) else [value]) if isinstance(each, str)]

@@ -44,8 +44,8 @@ def _has_real_samples(header: Header) -> bool:
     samples = header.options.get("samples")
     if header.options.get(HIDES_VALUES) or not isinstance(samples, list):
         return False
-    has_hints = any(isinstance(each, dict) and not {"x-values", "x-only", "x-with"}.isdisjoint(each) for each in samples)
-    return has_hints or conceal(samples) != samples
+    hints = [value for each in samples if isinstance(each, dict) for key, value in each.items() if key.startswith("x-")]
+    return not all(isinstance(hint, bool) for hint in hints) or conceal(samples) != samples
 
 
 def _conceal_errors(args: dict[str, Any] | None) -> dict[str, Any] | None:

@@ -68,6 +68,34 @@ Pod.field("login", Name, "spec.containers[0].env[name=LOGIN].value")
     assert (cluster.get("Pod", "p")["spec"]["containers"][0]["env"][0]["value"] == "p") is is_compared
 
 
+@pytest.mark.parametrize(
+    ("field", "condition", "given"),
+    [
+        ('Name, "data.a"', "secret.a == secret.name", {"data": {"a": encode("own")}}),
+        ('Name, "data.a"', "secret.a == secret.name", {"stringData": {"a": "own"}}),
+        ('Name, "data.a"', "secret.a == secret.name", {"x-values": {"a": [encode("own")]}}),
+        ('{Text: Name}, "data"', 'secret.a["a"] == secret.name', {"data": {"a": encode("own")}}),
+        ('{Text: Name}, "data"', 'secret.a["a"] == secret.name', {"stringData": {"a": "own"}}),
+    ],
+)
+def test_an_entry_that_is_compared_with_an_equal_name_is_kept_and_no_other(tmp_path, field, condition, given):
+    design = f"""
+Secret = design.kind("Secret", resource="secrets", users=["create"])
+Secret.field("a", {field}, users=["update"])
+
+@design.invariant
+def knows_its_name(secret: Secret):
+    return {condition}
+"""
+    (tmp_path / "design.py").write_text(HEAD + design)
+    samples = [make("Secret", "own", **given), make("Secret", "other", data={"a": encode(LOGIN)}, stringData={"b": LOGIN})]
+    (tmp_path / "design.yaml").write_text(json.dumps({"items": samples}))
+    with import_declaration(str(tmp_path / "design.py")) as found:
+        own, other = read_samples(found, None, Limits()).written
+    assert own == samples[0]
+    assert not find_markers(json.dumps(other))
+
+
 def test_a_run_has_no_value_and_its_samples_are_read_back_as_they_are(tmp_path):
     (tmp_path / "design.py").write_text(HEAD + DESIGN)
     (tmp_path / "design.yaml").write_text(json.dumps({"items": SAMPLES}))
