@@ -3,6 +3,9 @@
 It is TOML, with a line for each difference: its key (run/settings/acceptance.py), and any text. One more lists the absent
 features. Those that only the themes of recorded responses show have a list of their own, which a file for fewer requests lacks.
 A run is always judged by the file as it was before, so an update that is left in a CI job hides nothing.
+
+No run can tell that it has met all the differences that a too wide key has covered. So an update also reads the entries that
+earlier ones have turned into comments, and gives their reasons to the narrow keys that it finds only now.
 """
 
 import tomllib
@@ -61,6 +64,7 @@ class _AcceptedFile:
         self._absent: dict[str, list[str]] = {}
         if not updates or Path(path).exists():
             self._reasons, self._absent = _read_file(path)
+        self._removed = _read_removed(path) if updates else {}
         self._known_absent = {name for names in self._absent.values() for name in names}
         self._found: dict[str, str] = {}
         self._tested: set[str] = set()
@@ -68,7 +72,7 @@ class _AcceptedFile:
         self._results: list[Result] = []
 
     def judge(self, check: CheckInput, subject: str, limits: Limits) -> Result:
-        with accept_keys(self._reasons, self._known_absent) as acceptance:
+        with accept_keys(self._reasons, self._known_absent, self._removed) as acceptance:
             result = check(subject, limits)
         if result.verdict is Verdict.INVALID:
             return result
@@ -80,7 +84,8 @@ class _AcceptedFile:
         self._results.append(result)
         accepted = [key for key in found if key in self._reasons]
         new = [key for key in found if key not in self._reasons]
-        comparison = AcceptedDifferences(self._path, accepted, new, too_wide=acceptance.too_wide)
+        too_wide = {wide: narrow for wide, narrow in acceptance.too_wide.items() if wide in self._reasons}
+        comparison = AcceptedDifferences(self._path, accepted, new, too_wide=too_wide)
         if len(self._results) == self._jobs:
             comparison = structs.replace(comparison, gone=self._list_gone(), is_updated=self._updates)
         if comparison.is_updated:
@@ -147,6 +152,12 @@ def _read_file(path: str) -> tuple[dict[str, str], dict[str, list[str]]]:
     return reasons, absent
 
 
+def _read_removed(path: str) -> dict[str, str]:
+    from kubeproof.conformance.commands.accepted_text import read_removed
+
+    return read_removed(read_source(Path(path))) if Path(path).exists() else {}
+
+
 def _update_file(
     path: str,
     found: Mapping[str, str],
@@ -164,7 +175,8 @@ def _update_file(
         reasons, lists = _read_file(path)
         text = Path(path).read_bytes().decode()
     added = {key: shortened(message, MESSAGE_MAX) for key, message in found.items() if key not in reasons}
-    added |= {key: reasons[wide] for wide, narrow in too_wide.items() for key in narrow if key in added and wide in reasons}
+    for written in _read_removed(path), reasons:
+        added |= {key: written[wide] for wide, narrow in too_wide.items() for key in narrow if key in added and wide in written}
     absent = absent or lists
     updated = update_text(text, added, {*gone, *too_wide, *(lists.keys() - absent.keys())}, absent)
     with write_atomically(path, "--accepted") as file:

@@ -3,7 +3,9 @@
 tomlkit's own `del` drops the comments of an entry with it, so entries are removed by copying what stays.
 """
 
+import tomllib
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 
 import tomlkit
 from tomlkit.items import Array, Comment, Item, Trivia
@@ -34,6 +36,16 @@ def update_text(text: str, added: Mapping[str, str], removed: Collection[str], l
             document[name] = _update_list(present, features)
     updated = BOM * text.startswith(BOM) + document.as_string()
     return updated.replace("\n", "\r\n") if "\r\n" in text else updated
+
+
+def read_removed(text: str) -> dict[str, str]:
+    """Return the reasons that `update_text` has left as comments."""
+    removed = {}
+    for line in text.split("\n"):
+        if line.lstrip().startswith(REMOVED):
+            with suppress(ValueError, RecursionError):  # The user may edit a comment in any way.
+                removed |= tomllib.loads(line.partition(REMOVED)[2].strip())
+    return {key: reason for key, reason in removed.items() if isinstance(reason, str)}
 
 
 def _list_comments(key: str, item: Item) -> list[str]:

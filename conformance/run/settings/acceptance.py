@@ -28,21 +28,23 @@ class Acceptance:
     keys: Collection[str]
     absent: Collection[str] = ()
     """The features that the user has declared as absent."""
+    removed: Collection[str] = ()
+    """The keys that an earlier update has removed. They accept nothing, but their reasons may belong to further narrow keys."""
     found: dict[str, str] = field(default_factory=dict)
     """The key and a message of each difference that has occurred, whether it is accepted or not."""
     tested: set[str] = field(default_factory=set)
     """The accepted keys whose differences the work would have shown."""
     too_wide: dict[str, list[str]] = field(default_factory=dict)
-    """The accepted keys that would hide other differences, each with the narrow keys of those that have occurred."""
+    """The accepted or removed keys that would hide other differences, each with the narrow keys of those that have occurred."""
 
 
 _ACTIVE: ContextVar[Acceptance | None] = ContextVar("acceptance", default=None)
 
 
 @contextmanager
-def accept_keys(keys: Collection[str], absent: Collection[str] = ()) -> Iterator[Acceptance]:
+def accept_keys(keys: Collection[str], absent: Collection[str] = (), removed: Collection[str] = ()) -> Iterator[Acceptance]:
     """Accept some differences in a block, and the absence of some features."""
-    acceptance = Acceptance(keys, absent)
+    acceptance = Acceptance(keys, absent, removed)
     token = _ACTIVE.set(acceptance)
     try:
         yield acceptance
@@ -62,7 +64,7 @@ def reject_wide_key(key: str, instead: str | None) -> None:
     `instead` is None for a difference that cannot be accepted.
     """
     acceptance = _ACTIVE.get()
-    if acceptance is None or key == instead or key not in acceptance.keys:
+    if acceptance is None or key == instead or not (key in acceptance.keys or key in acceptance.removed):
         return
     narrow = acceptance.too_wide.setdefault(key, [])
     if instead is not None and instead not in narrow:

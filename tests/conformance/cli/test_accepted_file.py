@@ -61,3 +61,13 @@ def test_a_wide_key_accepts_nothing_and_an_update_gives_its_reason_to_the_narrow
     judge(path, Account(findings=[*findings]))
     assert tomllib.loads(path.read_text()) == {"same: job": "ticket 3"}
     assert judge(path, Account(findings=[*findings]), updates=False)
+
+
+def test_the_reason_of_a_wide_key_reaches_the_narrow_keys_of_a_later_update(tmp_path):
+    path = tmp_path / "accepted.toml"
+    path.write_text('same = "ticket \\"3\\""\n# No longer accepted: a remark\n')
+    judge(path, Account(findings=[Finding("same", "the pod differs", "pod")]))
+    findings = [Finding("same", "the node differs", "node"), Finding("other", "it is late")]
+    assert judge(path, Account(findings=[*findings]), updates=False).verdict == "violated"
+    assert judge(path, Account(findings=[*findings])).details.accepted_differences.too_wide == {}
+    assert tomllib.loads(path.read_text()) == {"same: pod": 'ticket "3"', "same: node": 'ticket "3"', "other": "it is late"}
