@@ -20,7 +20,7 @@ from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.features import list_features
 from kubeproof.conformance.conform.cluster.foreign import list_user_workloads
 from kubeproof.conformance.conform.cluster.inventory import list_stranded_pods, remove_all
-from kubeproof.conformance.conform.cluster.keys import make_wide_key
+from kubeproof.conformance.conform.cluster.keys import NARROW_KEYS, make_wide_key
 from kubeproof.conformance.conform.cluster.lease import RunLease
 from kubeproof.conformance.conform.cluster.plans import Case
 from kubeproof.conformance.conform.cluster.player import RECOVERS, Played
@@ -310,7 +310,7 @@ def _describe(
 def _save_run(path: Path, played: Sequence[Played], release: Release) -> str:
     encoder = msgspec.json.Encoder()
     with write_atomically(str(path)) as file:
-        file.write(encoder.encode_lines([Header(system=SYSTEM, source=SOURCE, options={"release": release})]))
+        file.write(encoder.encode_lines([Header(system=SYSTEM, source=SOURCE, options={"release": release, NARROW_KEYS: True})]))
         for run in played:
             actor = f"{run.case.name}-fenced" if run.is_fenced else run.case.name
             file.write(encoder.encode_lines({"action": action, "actor": actor, "args": args} for action, args in run.lines))

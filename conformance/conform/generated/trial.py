@@ -5,7 +5,7 @@ gets a `Trial` that needs no further run. Only shrinking is a task of its own, s
 """
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from random import Random
 from typing import NamedTuple
@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.generated.faults import Opportunity, list_opp
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
-from kubeproof.conformance.conform.keys import Keys
+from kubeproof.conformance.conform.keys import Keys, name_object
 from kubeproof.conformance.operators.campaign import REPLAY_PATIENCE
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import FaultKind
@@ -27,6 +27,8 @@ from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_
 
 REPLAYS = 4
 """A failure may need a tie that the component breaks at random."""
+TIE_REPLAYS = 16
+"""If the baseline has the same failure on other objects, it gets so many runs to break its ties as the component has."""
 DRAWS = 10
 """A plan that ends at a finding with an excuse has not tested what follows, so it is drawn anew, up to so many times in all."""
 
@@ -42,6 +44,14 @@ class Suspicion(NamedTuple):
     def violation(self) -> Effect:
         """The finding as it counts."""
         return self.finding._replace(excuse=None)
+
+    def covers(self, other: Suspicion) -> bool:
+        """Whether the same violation in another run has hit no other objects. Those with generated names are counted."""
+        return name_object(self.finding) == name_object(other.finding) and self._count_objects() >= other._count_objects()
+
+    def _count_objects(self) -> int:
+        own = _locate(self.finding)
+        return len({finding.objects[:1] for finding in self.run.findings if _locate(finding) == own})
 
 
 @dataclass
@@ -137,7 +147,7 @@ class Investigator:
             trial.opportunities = list_opportunities(run.operator, record)
         distinct: dict[object, Effect] = {}
         for finding in run.findings:
-            distinct.setdefault((_classify(finding), finding.step), finding)
+            distinct.setdefault(_locate(finding), finding)
         for finding in distinct.values():
             self._investigate(finding, run, trial)
 
@@ -173,19 +183,21 @@ class Investigator:
         return Keys(self._accepted, run.plan.family).name(finding, list_triggered_faults(run.record), moment)
 
     def _find_again(self, suspicion: Suspicion, run: Run, since: int = 0) -> Suspicion | None:
-        """Return the same violation in another run, from the step `since` on."""
+        """Return the same violation in another run, from the step `since` on. If possible, it has the same object."""
         if list_triggered_faults(run.record) != run.plan.faults or run.record.ending.reason == "step-rejected":
             return None
-        for finding in run.findings:
-            if _classify(finding) == _classify(suspicion.finding) and (finding.step or 0) >= since:
-                return Suspicion(run, finding, is_confirmed=True)
+        found = [each for each in run.findings if _classify(each) == _classify(suspicion.finding) and (each.step or 0) >= since]
+        same = [each for each in found if name_object(each) == name_object(suspicion.finding)]
+        if candidates := same or [each for each in found if self._name(each, run) not in self._accepted]:
+            return Suspicion(run, candidates[0], is_confirmed=True)
         return None
 
     def _confirm(self, suspicion: Suspicion) -> Suspicion | None:
-        """Return a violation as it recurs in a replay, or None."""
+        """Return a violation as it recurs in a replay, or None. That of the baseline on other objects does not confirm it."""
         for _ in range(REPLAYS):
             run = self._run(self._runner, suspicion.run.plan)
-            if confirmed := self._find_again(suspicion, run):
+            confirmed = self._find_again(suspicion, run)
+            if confirmed and (confirmed.covers(suspicion) or not self._is_shared(confirmed)):
                 return confirmed
         return None
 
@@ -195,7 +207,15 @@ class Investigator:
         if not (self._baseline and self._baseline.supports(plan)):
             return False
         step = suspicion.finding.step or 0
-        return any(self._find_again(suspicion, self._run(self._baseline, plan), step) for _ in range(REPLAYS))
+        has_symptom = False
+        for replays in range(TIE_REPLAYS):
+            if replays == REPLAYS and not has_symptom:
+                break
+            if found := self._find_again(suspicion, self._run(self._baseline, plan), step):
+                if found.covers(suspicion):
+                    return True
+                has_symptom = True
+        return False
 
     def _shrink(self, suspicion: Suspicion) -> Suspicion:
         """Return the smallest form of a violation that passes the same checks as the original."""
@@ -221,6 +241,11 @@ class Investigator:
 def _classify(finding: Effect) -> tuple[str, str | None]:
     """Return what a finding keeps in another run, where a tie or a generated name may give it another object."""
     return make_key(finding), finding.excuse.id if finding.excuse else None
+
+
+def _locate(finding: Effect) -> Hashable:
+    """Return what tells a finding from the others of its run, apart from the generated parts of names."""
+    return _classify(finding), name_object(finding), finding.step
 
 
 def measure_processor_s() -> float:

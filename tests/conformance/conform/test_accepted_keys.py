@@ -7,6 +7,7 @@ import pytest
 from kubeproof.conformance.conform import campaign as component_campaign
 from kubeproof.conformance.conform.campaign import ComponentUnderTest
 from kubeproof.conformance.conform.components import COMPONENTS
+from kubeproof.conformance.conform.keys import name_object
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.operators import campaign
@@ -23,7 +24,8 @@ from tests.conformance.operators.test_campaign import PLAN, Run, Scripted
 RULE = "writes_are_explained"
 LABEL = Finding(RULE, "a label is wrong", "POST", (Key("pods", "default", "a"),), 1, variant="metadata.labels")
 IMAGE = LABEL._replace(message="the image is wrong", variant="spec.containers.image")
-OF_LABEL = f"{RULE}: plan pods POST metadata.labels in step 1"
+TWIN = LABEL._replace(objects=(Key("pods", "default", "b"),))
+OF_LABEL = f"{RULE}: plan pods POST metadata.labels of a in step 1"
 
 
 class Unopposed:
@@ -67,18 +69,33 @@ def test_one_update_collects_all_keys_and_they_pass(check):
     findings = {"": [LABEL], "reject": [IMAGE]}
     result, acceptance = check(findings)
     assert result.verdict == "violated"
-    assert {*acceptance.found} == {OF_LABEL, f"{RULE}: plan pods POST spec.containers.image in step 1 under reject"}
+    assert {*acceptance.found} == {OF_LABEL, f"{RULE}: plan pods POST spec.containers.image of a in step 1 under reject"}
     result, _ = check(findings, acceptance.found)
     assert (result.verdict, result.details.subjects["case"].checked) == ("holds", 0)
 
 
 @pytest.mark.parametrize(
     "findings",
-    [{"": [LABEL, IMAGE]}, {"": [LABEL], "reject": [IMAGE]}, {"": [LABEL, LABEL._replace(step=0)]}],
-    ids=["another field", "under a fault", "another step"],
+    [{"": [LABEL, IMAGE]}, {"": [LABEL], "reject": [IMAGE]}, {"": [LABEL, LABEL._replace(step=0)]}, {"": [LABEL, TWIN]}],
+    ids=["another field", "under a fault", "another step", "another object"],
 )
 def test_an_accepted_difference_hides_no_other_of_its_property(check, findings):
     assert check(findings, [OF_LABEL])[0].verdict == "violated"
+
+
+@pytest.mark.parametrize(
+    ("name", "stable"),
+    [
+        ("web-1", "web-1"),
+        ("web-5d8f7c9b4-x7k2p", "web-*-*"),
+        ("webx7k2p", "web*"),
+        ("nightly-29120310-bcdfg", "nightly-*-*"),
+        ("web-bcdfg-scratch", "web-*-scratch"),
+        ("pvc-0a1b2c3d-0a1b-4a1b-8a1b-0a1b2c3d4e5f", "pvc-*"),
+    ],
+)
+def test_a_key_names_an_object_in_the_same_way_in_each_run(name, stable):
+    assert name_object(LABEL._replace(objects=(Key("pods", "shop", name),))) == f" of shop/{stable}"
 
 
 def test_a_difference_under_one_fault_is_not_accepted_in_other_tests(check):

@@ -8,7 +8,7 @@ from typing import Any
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace, join_plans
 from kubeproof.conformance.conform.cluster.checker.ending import report_unfinished_plan
-from kubeproof.conformance.conform.cluster.keys import tie_to_plan
+from kubeproof.conformance.conform.cluster.keys import NARROW_KEYS, tie_to_plan
 from kubeproof.conformance.conform.cluster.trace.periods import LONG_REST_S, REST_S, has_global_versions, infer_rests
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.run.limits import Limits
@@ -50,7 +50,8 @@ def check_run(path: str, release: Release | None, options: LogOptions, limits: L
     for plan, trace in plans.items():
         if not trace.listed_at:
             raise InvalidInput(path, None, f"expected watches that start with a list in the plan {plan!r}, found none")
-    checked = _check_all(plans, release, options, limits)
+    has_wide_keys = len(plans) == 1 and not reader.header.options.get(NARROW_KEYS)
+    checked = _check_all(plans, release, options, limits, has_wide_keys=has_wide_keys)
     checked.account.gaps += [gap for plan, trace in plans.items() for gap in report_unfinished_plan(plan, trace)]
     return checked
 
@@ -124,9 +125,12 @@ def _read_part(part: Part, trace: Trace, limits: Limits) -> bool:
     return action is not None
 
 
-def _name_plan(finding: AnyFinding, plan: str, *, is_only: bool) -> AnyFinding:
-    """Return a finding with the key that `conform cluster` has for it. A key without a plan suffices for a Run's only plan."""
-    if finding.excuse or (is_only and make_key(finding) in get_accepted_keys()):
+def _name_plan(finding: AnyFinding, plan: str, *, has_wide_keys: bool) -> AnyFinding:
+    """Return a finding with the key that `conform cluster` has for it.
+
+    A Run of one plan that an earlier version has saved keeps the keys that were written for it, since it can get no new mistake.
+    """
+    if finding.excuse or (has_wide_keys and make_key(finding) in get_accepted_keys()):
         return finding
     tied = tie_to_plan(finding, plan)
     reject_wide_key(make_key(finding), make_key(tied))
@@ -134,14 +138,20 @@ def _name_plan(finding: AnyFinding, plan: str, *, is_only: bool) -> AnyFinding:
 
 
 def _check_all(
-    plans: Mapping[str, Trace], release: Release | None, options: LogOptions, limits: Limits, wait_s: float | None = None
+    plans: Mapping[str, Trace],
+    release: Release | None,
+    options: LogOptions,
+    limits: Limits,
+    wait_s: float | None = None,
+    *,
+    has_wide_keys: bool = False,
 ) -> CheckedTrace:
     custom, profiles = options.custom_controllers, options.scheduler_profiles
     traces = plans.values()
     accounts = [check_trace(trace, release, custom=custom, profiles=profiles, limits=limits, wait_s=wait_s) for trace in traces]
     for plan, own in zip(plans, accounts, strict=True):
         if plan and is_accepting():
-            own.findings = [_name_plan(finding, plan, is_only=len(plans) == 1) for finding in own.findings]
+            own.findings = [_name_plan(finding, plan, has_wide_keys=has_wide_keys) for finding in own.findings]
     account = join_plans(accounts)
     # In a file, a step is a line, and so is all evidence.
     account.findings = [

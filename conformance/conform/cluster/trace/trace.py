@@ -2,7 +2,7 @@
 
 Versions stay texts, since another implementation need not count them.
 
-The trace is a Run whose header has the system `kubernetes-cluster`, and optionally the option `release`. The `actor` of an
+The trace is a Run whose header has the system `kubernetes-cluster`, and may have `release` and `narrow_keys`. The `actor` of an
 event is the name of a plan, and each plan is checked by itself. Times are in RFC 3339, by the test's clock. `check` recognises
 this format without a flag, but cannot read it from a pipe. These are the actions, with their args:
 

@@ -1,7 +1,7 @@
 """The generator on the reference: its plans hold, and a planted bug is found, shrunk and reported."""
 
 import subprocess
-from itertools import chain, repeat
+from itertools import chain, cycle, repeat
 from random import Random
 from types import SimpleNamespace
 
@@ -192,12 +192,15 @@ def test_an_accepted_mistake_neither_fails_nor_holds(planted):
     assert "replicas_are_reached" in result.details.not_judged
 
 
-def make_finding(resource):
-    return Finding("writes_are_explained", "it differs", "POST", (Key(resource, "default", "a"),), 1)
+def make_finding(resource, name="a"):
+    return Finding("writes_are_explained", "it differs", "POST", (Key(resource, "default", name),), 1)
 
 
-def investigate(runs, baseline=None):
-    """Return the account of one plan. Each of the `runs` has its findings, and whether they have ended it early."""
+def investigate(runs, *baseline):
+    """Return the account of one plan. Each of the `runs` has its findings, and whether they have ended it early.
+
+    The runs of the `baseline` have only findings, and take turns.
+    """
 
     def make_runner(outcomes):
         def run(plan, _patience_s):
@@ -207,14 +210,14 @@ def investigate(runs, baseline=None):
 
         return SimpleNamespace(run=run, subject=MANAGER, supports=lambda _: True)
 
-    shared = None if baseline is None else make_runner(repeat((baseline, False)))
+    shared = make_runner((findings, False) for findings in cycle(baseline)) if baseline else None
     tested = trial.Investigator(make_runner(chain(runs, repeat(runs[-1]))), shared, 1)(GeneratedPlan(1, 1, "job", 1))
     return tested, decide(account_for_tests(SimpleNamespace(started=[str(tested.plan)], trials=[tested])))
 
 
 def test_a_plan_that_an_accepted_failure_ends_is_drawn_anew():
     known = [make_finding("events")]
-    with accept_keys(["writes_are_explained: job events POST"]):
+    with accept_keys(["writes_are_explained: job events POST of a"]):
         assert investigate([(known, True), (known, False)])[1].unmet == ()
         assert investigate([(known, True), ([make_finding("pods")], False)])[0].suspicion.is_confirmed
         assert investigate([(known, True)])[1].unmet != ()
@@ -238,3 +241,35 @@ def test_a_missed_fault_is_missing_if_no_test_is_left_to_replace_it():
 def test_the_baseline_excuses_only_the_same_difference():
     tested, _ = investigate([([make_finding("events"), make_finding("pods")], False)], [make_finding("events")])
     assert (tested.shared, tested.suspicion.finding) == ({"writes_are_explained"}, make_finding("pods"))
+
+
+def make_findings(names):
+    return [make_finding("pods", name) for name in names.split()]
+
+
+@pytest.mark.parametrize(
+    ("own", "baseline", "is_new"),
+    [
+        ("a b", ["a"], True),
+        ("b", ["a"], True),
+        ("web-bcdfg web-x7k2p", ["web-hjklm"], True),
+        ("web-bcdfg", ["web-hjklm"], False),
+        ("b", [*"aaaaaa", "b"], False),
+    ],
+)
+def test_the_baseline_excuses_only_the_objects_that_it_gets_wrong_in_some_run(own, baseline, is_new):
+    tested, _ = investigate([(make_findings(own), False)], *map(make_findings, baseline))
+    assert bool(tested.suspicion and tested.suspicion.is_confirmed) == is_new
+
+
+def test_a_key_covers_no_other_object_of_its_step():
+    with accept_keys(["writes_are_explained: job pods POST of a"]):
+        assert investigate([(make_findings("a"), False)])[0].suspicion is None
+        assert investigate([(make_findings("a b"), False)])[0].suspicion.finding == make_finding("pods", "b")
+
+
+def test_an_excused_object_does_not_confirm_the_failure_of_another():
+    runs = [(make_findings("a b"), False), (make_findings("a"), False)]
+    assert not investigate(runs, make_findings("a"))[0].suspicion.is_confirmed
+    with accept_keys(["writes_are_explained: job pods POST of a"]):
+        assert not investigate(runs)[0].suspicion.is_confirmed

@@ -1,5 +1,6 @@
 """Each write of a whole cluster needs a reason. A wrong write is one that the cluster sends past the test's log of requests."""
 
+import json
 import re
 from copy import deepcopy
 from functools import cache
@@ -420,6 +421,10 @@ def test_a_saved_run_ties_a_key_to_its_plan(tmp_path):
     assert kubeproof.check(run, accepted=accepted, update_accepted=True).verdict == "violated"
     assert kubeproof.check(run, accepted=accepted).verdict == "holds"
     assert kubeproof.check(save_run(tmp_path / "run.ndjson", first=lines, second=lines), accepted=accepted).verdict == "violated"
-    accepted.write_text(accepted.read_text().replace(" in the plan first", ""))
+    other = json.loads(json.dumps(lines).replace('"web', '"shop'))
+    assert kubeproof.check(save_run(tmp_path / "other.ndjson", first=other), accepted=accepted).verdict == "violated"
+    accepted.write_text(re.sub(r' of \S+ in the plan first"', '"', accepted.read_text()))
     assert kubeproof.check(run, accepted=accepted).verdict == "violated"
     assert kubeproof.check(save_run(run, first=lines), accepted=accepted).verdict == "holds"
+    run.write_text(run.read_text().replace('"version": 1,', '"version": 1, "options": {"narrow_keys": true},', 1))
+    assert kubeproof.check(run, accepted=accepted).verdict == "violated"
