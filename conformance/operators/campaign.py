@@ -26,7 +26,7 @@ from zlib import crc32
 
 from kubeproof.conformance.operators.dead_ends import explain_dead_end
 from kubeproof.conformance.operators.demands import demand_stub
-from kubeproof.conformance.operators.effects import Effect, identify
+from kubeproof.conformance.operators.effects import Effect, find_onset, identify
 from kubeproof.conformance.operators.harness.inputs import (
     CUTS,
     DETOURS,
@@ -50,7 +50,7 @@ from kubeproof.conformance.operators.leadership import (
     plan_eviction,
     plan_handovers,
 )
-from kubeproof.conformance.operators.ledger import TRIES, Case, Entry, Failure, Ledger, Pass, Status
+from kubeproof.conformance.operators.ledger import TRIES, Accepted, Case, Entry, Failure, Ledger, Pass, Status
 from kubeproof.conformance.operators.masks import VOTERS
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import list_triggered_faults
@@ -278,14 +278,17 @@ class Campaign(ABC):
         """Whether the samples have raised a doubt that the user must settle before any fault is tried."""
         return False
 
-    def _split_accepted(self, findings: Sequence[Effect], record: Record) -> tuple[list[Effect], list[tuple[str, str]]]:
-        """Return the findings that the plan does not accept in this test, and for the others its entry and the effect."""
+    def _split_accepted(self, findings: Sequence[Effect], record: Record) -> tuple[list[Effect], list[Accepted]]:
+        """Return the findings that the plan does not accept in this test, and what is kept of the others."""
+        if not self.plan.accepted:
+            return [*findings], []
         reported = []
-        accepted: dict[str, str] = {}
+        accepted: dict[tuple[str, int | None], Accepted] = {}
         for finding in findings:
             faults = list_triggered_faults(record)
-            if entry := find_acceptance(self.plan.accepted, identify(finding), faults):
-                accepted.setdefault(entry, finding.message)
+            onset = find_onset(finding, findings, record)
+            if entry := find_acceptance(self.plan.accepted, identify(finding), faults, onset):
+                accepted.setdefault((entry, onset), Accepted(entry, finding.message, onset))
             elif wide := find_acceptance(self.plan.accepted, identify(Finding(finding.property, "")), faults):
                 advice = (
                     f"the plan's entry {wide} would accept every violation of {finding.property}: replace it by this one's id"
@@ -293,7 +296,7 @@ class Campaign(ABC):
                 reported.append(finding._replace(advice=advice))
             else:
                 reported.append(finding)
-        return reported, [*accepted.items()]
+        return reported, [*accepted.values()]
 
     def _relearn(self) -> None:  # noqa: B027
         """Learn from the samples what the oracles compare each test with, if they need that."""

@@ -9,9 +9,9 @@ an accepted failure to converge, or after a rejected step, so the result is then
 """
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
-from kubeproof.conformance.operators.harness.record import Key, Witness
+from kubeproof.conformance.operators.harness.record import Key, Record, Witness, find_witness
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.properties import DOUBTS, PROPERTIES, make_group_id
 from kubeproof.conformance.operators.states import OF_SETUP
@@ -36,6 +36,24 @@ def list_differences(finding: Effect) -> list[Difference]:
 def identify(finding: Finding[Key, object]) -> str:
     """Return the id of a finding's group."""
     return make_group_id(finding.property, read_signature(finding))
+
+
+def find_onset(finding: Effect, findings: Sequence[Effect], record: Record) -> int | None:
+    """Return the step in which one of a test's findings begins. A state that stays wrong has a finding in each further step."""
+    witness = find_witness(finding)
+    is_about_state = list_differences(finding) or (witness and not witness.write)
+    if not (finding.step and is_about_state):
+        return finding.step
+    own = finding.property, read_signature(finding)
+    wrong = {other.step for other in findings if (other.property, read_signature(other)) == own}
+    unseen = {step for step, state in enumerate(record.states) if state is None}
+    onset = finding.step
+    for step in reversed(range(finding.step)):
+        if step in wrong:
+            onset = step
+        elif step not in unseen:
+            break
+    return onset
 
 
 def read_signature(finding: Finding[Key, object]) -> frozenset[str]:

@@ -41,16 +41,23 @@ class Case(NamedTuple):
         return name if self.order == ORDERS[0] else f"{name} ({self.order})"
 
 
+class Accepted(NamedTuple):
+    """An effect in a test, with the `id` in the plan that accepts it, and the step in which it begins."""
+
+    id: str
+    effect: str
+    step: int | None
+
+
 class Pass(NamedTuple):
     """The summary that is kept of a passed test.
 
-    `accepted` has the id and the effect of each accepted finding. `followers` are the possible second faults, each with its
-    distance in writes. `hazards` has the properties that it violated in a way that is known of released Kubernetes, or
-    for an operator the ids of those hazards.
+    `followers` are the possible second faults, each with its distance in writes. `hazards` has the properties that it violated
+    in a way that is known of released Kubernetes, or for an operator the ids of those hazards.
     """
 
     notes: Sequence[str] = ()
-    accepted: Sequence[tuple[str, str]] = ()
+    accepted: Sequence[Accepted] = ()
     denied: Sequence[Denied] = ()
     followers: Sequence[tuple[int, Fault]] = ()
     hazards: Sequence[str] = ()
@@ -73,7 +80,7 @@ class Failure(NamedTuple):
     """A run with findings that are not accepted. The first one decides its group."""
 
     record: Record
-    broken: Mapping[str, int]
+    broken: Mapping[str, Sequence[int]]
     findings: Sequence[Effect]
 
 
@@ -236,6 +243,14 @@ class Ledger:
         for entry in sorted(self._failed.values(), key=lambda entry: entry.rank):
             assert entry.failure
             found.setdefault(identify(entry.failure.findings[0]), []).append(entry)
+        return found
+
+    def group_accepted(self) -> dict[str, list[tuple[Case, Accepted]]]:
+        """Return the accepted effects with their tests, by the id in the plan."""
+        found: dict[str, list[tuple[Case, Accepted]]] = {}
+        for entry in self.entries.values():
+            for accepted in entry.passed.accepted if entry.passed else ():
+                found.setdefault(accepted.id, []).append((entry.case, accepted))
         return found
 
     def mark_replayed(self, entry: Entry) -> None:

@@ -74,18 +74,18 @@ class Oracles(NamedTuple):
     accepted: frozenset[str] = frozenset()
 
     def check(
-        self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None = None
+        self, record: Record, broken: Mapping[str, Sequence[int]], known: Mapping[int, State] | None = None
     ) -> tuple[list[Effect], list[str]]:
         """Return the findings of a test, causes before their consequences, and notes about harmless differences.
 
-        `broken` has the plan's invariants that were violated, each with the step. `known` is as for `Observation.of`.
+        `broken` has the steps in which each of the plan's invariants has become false. `known` is as for `Observation.of`.
         """
         findings, notes = self._check(record, broken, known)
         hide_copies = Concealer(known=record.confidential).hide_copies
         return [finding._replace(message=hide_copies(finding.message)) for finding in findings], [*map(hide_copies, notes)]
 
     def _check(
-        self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None
+        self, record: Record, broken: Mapping[str, Sequence[int]], known: Mapping[int, State] | None
     ) -> tuple[list[Effect], list[str]]:
         reference = self.reference
         run = Observation.of(record, reference.random_names, reference.literal, known)
@@ -94,7 +94,7 @@ class Oracles(NamedTuple):
             *find_breaches(record),
             *self._check_denials(record),
             *check_ending(record),
-            *(make_invariant_finding(name, step) for name, step in broken.items()),
+            *(make_invariant_finding(name, step) for name, steps in broken.items() for step in steps),
         ]
         findings += list_rule_findings(record)
         if newer := sorted(run.newer - reference.newer):
@@ -194,7 +194,7 @@ class Oracles(NamedTuple):
         return [difference for difference in found if difference.expected not in (None, difference.got)]
 
     def is_accepted(self, finding: Effect, faults: Sequence[Fault]) -> bool:
-        """Whether the plan accepts a finding in a test with these faults."""
+        """Whether the plan accepts a finding in a test with these faults, in some step. The campaign then checks in which."""
         return properties.find_acceptance(self.accepted, identify(finding), faults) is not None
 
     def _select_causes(self, wrong: Sequence[Difference], authored: Iterable[str]) -> Sequence[Difference]:

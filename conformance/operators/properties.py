@@ -5,7 +5,8 @@ affected objects and fields, such as `same_state-1a2b3c`. Users list these ids u
 stable.
 
 An id may end in the kinds of fault under which its effect is accepted: `same_state-1a2b3c@down+expire`. A pair of faults is
-spelled `down.reject`. Without kinds, it is accepted under every fault.
+spelled `down.reject`. Without kinds, it is accepted under every fault. The steps in which it may begin come last, as in
+`same_state-1a2b3c@down/step2+3`, since the same effect in another step may have another cause.
 """
 
 import re
@@ -73,8 +74,9 @@ HOW_TO_ASSERT = "the states without faults count as right, even if the operator 
 """The remark on a pass whose plan has no expectation of its own."""
 NOT_REPLAYED = "could not be replayed before that"
 """The end of the gap about failures whose replays a limit has prevented."""
+STEPS = "/step"
 _KIND = "|".join(get_args(FaultKind))
-GROUP_ID = re.compile(rf"[A-Za-z][\w-]*-[0-9a-f]{{6}}(@({_KIND})([+.]({_KIND}))*)?", re.ASCII)
+GROUP_ID = re.compile(rf"[A-Za-z][\w-]*-[0-9a-f]{{6}}(@({_KIND})([+.]({_KIND}))*)?(/step\d+(\+\d+)*)?", re.ASCII)
 
 
 def make_group_id(property_: str, signature: Iterable[str]) -> str:
@@ -83,19 +85,32 @@ def make_group_id(property_: str, signature: Iterable[str]) -> str:
     return f"{property_}-{digest[:6]}"
 
 
-def narrow_id(effect_id: str, tests: Iterable[Iterable[Fault]]) -> str:
-    """Return the id that accepts an effect only under the kinds of fault of these tests. One without a fault has it under all."""
+def narrow_id(effect_id: str, tests: Iterable[Iterable[Fault]], steps: Iterable[int | None]) -> str:
+    """Return the id that accepts an effect only in these steps, and under the kinds of fault of these tests.
+
+    An effect without a fault occurs under all kinds.
+    """
     kinds = {".".join(fault.kind for fault in faults) for faults in tests}
-    return effect_id if "" in kinds else f"{effect_id}@{'+'.join(sorted(kinds))}"
+    if "" not in kinds:
+        effect_id += f"@{'+'.join(sorted(kinds))}"
+    if numbers := sorted({step for step in steps if step is not None}):
+        effect_id += STEPS + "+".join(map(str, numbers))
+    return effect_id
 
 
-def find_acceptance(accepted: Iterable[str], effect_id: str, faults: Iterable[Fault]) -> str | None:
-    """Return the entry of a plan's `accept` that covers an effect in a test with these faults, if any."""
+def find_acceptance(accepted: Iterable[str], effect_id: str, faults: Iterable[Fault], step: int | None = None) -> str | None:
+    """Return the entry of a plan's `accept` that covers an effect in a test with these faults, if any.
+
+    `step` is that in which the effect begins. If it is None, an entry for any step will do.
+    """
     happened = {fault.kind for fault in faults}
     if happened.intersection(OF_LEADERSHIP):
         happened.add("down")  # These faults also start a further process, or take a step without a leader.
     for entry in sorted(accepted):
-        id_, _, kinds = entry.partition("@")
+        head, _, steps = entry.partition(STEPS)
+        if steps and step is not None and str(step) not in steps.split("+"):
+            continue
+        id_, _, kinds = head.partition("@")
         if id_ == effect_id and (not kinds or any(happened.issuperset(test.split(".")) for test in kinds.split("+"))):
             return entry
     return None

@@ -18,7 +18,7 @@ from msgspec import UNSET
 
 from kubeproof.conformance.operators.campaign import RETRY_S, Campaign
 from kubeproof.conformance.operators.demands import account_for_images, account_for_plan, list_used_options
-from kubeproof.conformance.operators.effects import identify
+from kubeproof.conformance.operators.effects import find_onset, identify
 from kubeproof.conformance.operators.evidence import list_active_steps
 from kubeproof.conformance.operators.gaps import account_for_tests, is_repetition, list_gaps
 from kubeproof.conformance.operators.groups import (
@@ -38,7 +38,7 @@ from kubeproof.conformance.operators.ledger import DECIDED, Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import format_denied_request
 from kubeproof.conformance.operators.plan import Plan, read_plan
-from kubeproof.conformance.operators.properties import HOW_TO_ASSERT, narrow_id
+from kubeproof.conformance.operators.properties import HOW_TO_ASSERT, STEPS, narrow_id
 from kubeproof.conformance.operators.unexercised import describe_unexercised
 from kubeproof.conformance.run.disk.files import write_atomically
 from kubeproof.conformance.run.disk.output_kinds import MARK
@@ -141,7 +141,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
         not_reached=[str(entry.case) for entry in campaign.ledger.list_with_status(Status.NOT_REACHED)],
         limits=count_limits([entry.limits for entry in entries]),
-        accepted=_list_accepted(entries),
+        accepted=_list_accepted(campaign),
         hazards=hazards,
         denied=_list_denied(campaign),
         masks=campaign.reference.describe_masks(),
@@ -170,7 +170,13 @@ def _report_group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
         with write_atomically(group.file) as file:
             file.write(MARK.encode())
             file.write(escape("\n".join([describe_failure(group), group.replay, "", *events, ""])).encode(errors="replace"))
-    group.id = narrow_id(group.id, (member.case.faults for member in members))
+    onsets = [
+        find_onset(finding, failure.findings, failure.record)
+        for failure in filter(None, (member.failure for member in members))
+        for finding in failure.findings
+        if identify(finding) == group.id
+    ]
+    group.id = narrow_id(group.id, (member.case.faults for member in members), onsets)
     group.place = _locate_group(campaign.plan, group)
     return group
 
@@ -276,16 +282,16 @@ def count_limits(tests: Sequence[Sequence[tuple[FaultLimit, FaultKind]]]) -> lis
     return rows
 
 
-def _list_accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
-    found = [pair for entry in entries if entry.passed for pair in entry.passed.accepted]
-    effects = dict(reversed(found))
+def _list_accepted(campaign: Campaign) -> list[AcceptedEffect]:
     accepted = []
-    for id_, count in Counter(id_ for id_, _ in found).items():
-        message = f"{id_}: {effects[id_]} ({format_count(count, 'test')})"
-        narrow = narrow_id(id_, (entry.case.faults for entry in entries if entry.passed and id_ in dict(entry.passed.accepted)))
-        if "@" not in id_ and narrow != id_:
+    for id_, found in campaign.ledger.group_accepted().items():
+        effect = found[0][1].effect
+        count = len({case for case, _ in found})
+        message = f"{id_}: {effect} ({format_count(count, 'test')})"
+        narrow = narrow_id(id_.partition(STEPS)[0], (case.faults for case, _ in found), (each.step for _, each in found))
+        if "@" not in id_ and "@" in narrow:
             message += f"; this id accepts it under every fault: write {narrow}, with only the kinds that you intend"
-        accepted.append(AcceptedEffect(id_, effects[id_], count, message))
+        accepted.append(AcceptedEffect(id_, effect, count, message))
     return accepted
 
 
@@ -367,7 +373,7 @@ def _list_notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         ports = join_with_and(map(str, campaign.probe.fixed_ports))
         yield f"tests ran one at a time, since the operator listens on port {ports}: give it {{port}}, or disable that listener"
     if is_complete and not (campaign.options.only or campaign.options.replay):
-        unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
+        unused = campaign.plan.accepted - campaign.ledger.group_accepted().keys()
         unused -= {
             identify(doubt) for doubt in (*campaign.first_doubts, *campaign.list_doubts(), *campaign.list_unserved_webhooks())
         }

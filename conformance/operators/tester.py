@@ -64,13 +64,13 @@ class Comparison(NamedTuple):
 class Outcome(NamedTuple):
     """A test that has run.
 
-    `broken` has the violated invariants, each with its step. If the oracles have found nothing, the record of a test with faults
+    `broken` is that of its InvariantMonitor. If the oracles have found nothing, the record of a test with faults
     is cut to what the campaign counts, and `is_clean` is set. `followers` are the second faults, each with the number of the
     operator's writes between the two.
     """
 
     record: Record
-    broken: Mapping[str, int]
+    broken: Mapping[str, Sequence[int]]
     is_clean: bool = False
     notes: Sequence[str] = ()
     followers: Sequence[tuple[int, Fault]] = ()
@@ -148,10 +148,11 @@ class Tester:
 
 
 class InvariantMonitor:
-    """Checks the invariants of a plan in one test. `broken` has the violated ones, each with its step."""
+    """Checks the invariants of a plan in one test. `broken` has the steps in which each has become false."""
 
     def __init__(self, invariants: Sequence[Invariant], setup: Mapping[Key, Object]) -> None:
-        self.broken: dict[str, int] = {}
+        self.broken: dict[str, list[int]] = {}
+        self._false: set[str] = set()
         self._invariants = invariants
         self._setup = setup
         self._is_first = True
@@ -160,8 +161,8 @@ class InvariantMonitor:
         """Note the invariants that do not hold after a write. None of them ends the test."""
         for candidate in self._invariants:
             is_affected = self._is_first or write.key.resource in map(name_resource, candidate.kinds)
-            if not candidate.is_eventual and is_affected and not candidate.holds(partial(list_objects, objects)):
-                self.broken.setdefault(candidate.name, write.step)
+            if not candidate.is_eventual and is_affected:
+                self._note(candidate.name, write.step, holds=candidate.holds(partial(list_objects, objects)))
         self._is_first = False
         return ()
 
@@ -177,8 +178,18 @@ class InvariantMonitor:
         for step, state in enumerate(record.states):
             if state is None:
                 continue
-            for name in self.list_unmet(step, state):
-                self.broken.setdefault(name, step)
+            unmet = self.list_unmet(step, state)
+            for candidate in self._invariants:
+                if candidate.is_eventual:
+                    self._note(candidate.name, step, holds=candidate.name not in unmet)
+
+    def _note(self, name: str, step: int, *, holds: bool) -> None:
+        if holds:
+            self._false.discard(name)
+        elif name not in self._false:
+            self._false.add(name)
+            if step not in self.broken.setdefault(name, []):
+                self.broken[name].append(step)
 
 
 class _ComparedState(NamedTuple):

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 import kubeproof
 from kubeproof.conformance.cli.main import cli
 from kubeproof.conformance.operators import campaign, groups, ledger
-from kubeproof.conformance.operators.effects import identify, make_effect
+from kubeproof.conformance.operators.effects import find_onset, identify, make_effect
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import (
     OPERATOR,
@@ -34,6 +34,7 @@ from kubeproof.conformance.operators.harness.record import (
     Webhook,
 )
 from kubeproof.conformance.operators.ledger import Case
+from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import UNWATCHED, check_ending
 from kubeproof.conformance.run.disk.outputs import is_output
 from kubeproof.conformance.run.limits import LimitReached
@@ -681,19 +682,41 @@ def test_an_effect_is_accepted_only_under_its_kinds_of_fault(scripted: Any) -> N
     scripted(lambda name, *_: Run("a") if name.startswith("down") else None)
     [known] = result().groups
     effect, kinds = known.id.split("@")
-    assert kinds == "down"
+    assert kinds == "down/step1"
 
     def script(name: str, *_: object) -> Run | None:
         return Run("a") if name.startswith(("down", "reject")) else None
 
     scripted(script, f"accept: [{known.id}]")
-    assert [group.id for group in result().groups] == [f"{effect}@reject"]
+    assert [group.id for group in result().groups] == [f"{effect}@reject/step1"]
     scripted(script, f"accept: [{effect}]")
     code, text = command("operator", "plan.yaml", "--", "manager")
-    assert (code, f"write {effect}@down+reject, with only" in text) == (0, True)
+    assert (code, f"write {effect}@down+reject/step1, with only" in text) == (0, True)
     scripted(script, f"accept: [{effect}@dwon]")
     with pytest.raises(InvalidInput, match="expected the id of a group"):
         result()
+
+
+def test_an_effect_is_accepted_only_in_its_steps(scripted: Any) -> None:
+    def run(steps: list[int], accepted: str = "") -> Any:
+        findings = [make_effect("rule", ["wrong"], "a write is wrong", step) for step in steps]
+        scripted(lambda name, *_: Run(more={"rule_findings": findings}) if name == KILL else None, f"accept: [{accepted}]")
+        return result(only="^kill-after")
+
+    known = run([1]).groups[0].id
+    plain = known.partition("/")[0]
+    assert (run([1], known).verdict, run([1], plain).verdict) == ("holds", "holds")
+    assert [group.id for group in run([0, 1], known).groups] == [f"{plain}/step0"]
+    wide = run([0, 1], plain)
+    assert (wide.verdict, f"write {plain}/step0+1 " in wide.message) == ("unknown", True)
+    assert run([0, 1], f"{plain}/step0+1").verdict == "holds"
+
+
+def test_a_state_that_stays_wrong_begins_only_once() -> None:
+    evidence = [Difference("ConfigMap a", (), 1, 0)]
+    findings = [make_effect("same_state", ["a"], "a is missing", step)._replace(evidence=evidence) for step in (1, 2, 4, 6)]
+    record = Record(OperatorTest(), Ending("completed", 6), ({}, {}, {}, None, {}, {}, {}))
+    assert [find_onset(finding, findings, record) for finding in findings] == [1, 1, 1, 6]
 
 
 def test_a_retry_that_is_slower_than_a_replay_is_unknown(scripted: Any) -> None:

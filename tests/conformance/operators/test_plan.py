@@ -9,7 +9,8 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.init import init
 from kubeproof.conformance.commands.configuration import read_project
 from kubeproof.conformance.operators.accepting import accept
-from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.inputs import OperatorTest
+from kubeproof.conformance.operators.harness.record import OPERATOR, Ending, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.scaffold import SETUP, generate_first_plan
 from kubeproof.conformance.operators.tester import InvariantMonitor
@@ -88,6 +89,19 @@ def test_a_file_with_several_objects_and_an_assertion(tmp_path: Path) -> None:
     monitor = InvariantMonitor(plan.invariants, {})
     assert [monitor.list_unmet(step, {}) for step in (0, 2, 4)] == [[], ["assertion_of_step_2"], []]
     assert monitor.list_unmet(2, {Key("shops.example.com", "default", "a"): plan.steps[1].value}) == []
+
+
+def test_an_invariant_is_broken_in_each_step_in_which_it_becomes_false(tmp_path: Path) -> None:
+    empty = 'objects("secrets").size() == 0'
+    plan = read_plan(written(tmp_path, f"{STEPS}invariants: {{always: '{empty}', at_rest: {{eventually: '{empty}'}}}}\n"))
+    key = Key("secrets", "default", "a")
+    wrong = {key: {"metadata": {"name": "a"}}}
+    states = ({}, wrong, wrong, {}, wrong)
+    monitor = InvariantMonitor(plan.invariants, {})
+    for step, state in enumerate(states):
+        monitor.violated(state, RecordedWrite(step, OPERATOR, "update", key, None, state.get(key)))
+    monitor.check_states(Record(OperatorTest(), Ending("completed", 4), states))
+    assert monitor.broken == {"always": [1, 4], "at_rest": [1, 4]}
 
 
 def test_replaced_controllers_get_the_names_of_the_flag(tmp_path: Path) -> None:

@@ -32,7 +32,7 @@ class FailureGroup(Struct):
     """The failed tests that have the same effect, explained by the simplest of them."""
 
     id: str
-    """The id of the effect and, after `@`, the kinds of its faults. `--accept` takes it."""
+    """The id of the effect, with the kinds of its faults after `@` and its steps after `/`. `--accept` takes it."""
     verdict: Verdict
     """`violated` if a replay has confirmed the failure, and else `unknown`."""
     property: str
