@@ -13,7 +13,6 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import count
-from random import Random
 from typing import Any, NamedTuple
 
 from msgspec import UNSET, Struct, UnsetType, field, structs
@@ -27,7 +26,7 @@ from kubeproof.conformance.systems.kubernetes.in_process.cluster import BEGIN
 from kubeproof.conformance.systems.kubernetes.in_process.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.yaml_bodies import NotYaml, convert_to_json, is_yaml
 from kubeproof.conformance.systems.kubernetes.objects.fields import at, items
-from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import PATTERNS, VersionBetween
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import PATTERNS, FreshDraws, VersionBetween
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.discovery import normalize_entries
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.interference import ROOT_CA
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.lines import Header
@@ -163,7 +162,9 @@ class ApiChecker(ComparingChecker):
         settings = Settings(release=release, allows_privileged=header.privileged, audiences=header.audiences)
         # A trace has no times, and its requests were sent much faster than this clock runs. So no grace period has passed.
         settings = settings._replace(exact_grace_periods=False)
-        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(header.authorization), settings=settings)
+        self._server = Alone(
+            self._clock, FreshDraws(0), libraries=LIBRARIES, access=Access(header.authorization), settings=settings
+        )
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._watched: dict[str, tuple[Operation, Request]] = {}

@@ -13,6 +13,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Iterator
 from itertools import zip_longest
+from random import Random
 from typing import Any, NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
@@ -68,6 +69,24 @@ class VersionBetween(str):
         version = cls(most)
         version.least = least
         return version
+
+
+class FreshDraws(Random):
+    """The randomness of a reference that does not draw a freed address or port again, since each draw has its own placeholder."""
+
+    def __init__(self, seed: int) -> None:
+        super().__init__(seed)
+        self._drawn: dict[range, set[int]] = {}
+
+    def randrange(self, start: int, stop: int | None = None, step: int = 1) -> int:
+        """Return a number that has not been drawn from this range, unless all have."""
+        numbers = range(start) if stop is None else range(start, stop, step)
+        drawn = self._drawn.setdefault(numbers, set())
+        number = self.choice(numbers)
+        while number in drawn and len(drawn) < len(numbers):
+            number = self.choice(numbers)
+        drawn.add(number)
+        return number
 
 
 class Comparison:

@@ -1,12 +1,15 @@
 """Users name their kinds and fields as they like, also like those that the normal form changes."""
 
+import json
 from typing import Any
 
 import pytest
 
 from kubeproof.conformance.record.kubernetes.numbering import Numbering
+from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.api import ApiChecker
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.comparison import Comparison
 from kubeproof.conformance.systems.kubernetes.recorded_responses.apiserver.normal_form import normalize_response
+from kubeproof.impl.apiserver.messages import Request
 
 NAMES = ("kind", "causes", "columnDefinitions", "nodePort", "clusterIP", "clusterIPs", "name", "generateName", "items", "object")
 
@@ -48,3 +51,16 @@ def test_a_server_may_draw_again_only_what_it_has_freed(freeing: str, differs: b
         if index == 1 and freeing == "deletion":
             numbering.note_deletion(response)
     assert any(differences) == differs
+
+
+def test_the_reference_draws_no_freed_port_again() -> None:
+    """The recording would have a new placeholder for it, which cannot stand for the same value."""
+    checker = ApiChecker()
+    ports = set()
+    path = "/api/v1/namespaces/default/services"
+    service = {"metadata": {"name": "a"}, "spec": {"type": "NodePort", "ports": [{"port": 80}]}}
+    for _ in range(150):
+        created = checker._server.handle(Request("POST", path, body=json.dumps(service).encode()))
+        ports.add(created.body["spec"]["ports"][0]["nodePort"])
+        checker._server.handle(Request("DELETE", f"{path}/a"))
+    assert len(ports) == 150
