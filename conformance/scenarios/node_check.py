@@ -11,13 +11,14 @@ from dataclasses import dataclass, field
 from functools import partial
 
 from kubeproof.conformance.nodes.catalogue import NAMES, find_command, is_checkout, query_abilities
-from kubeproof.conformance.nodes.long_runs.campaign import Example, Plan, Tally, replace_ended_runs, take_runs
+from kubeproof.conformance.nodes.long_runs.campaign import Example, Plan, Tally, cover_features, replace_ended_runs, take_runs
 from kubeproof.conformance.nodes.long_runs.features import EXEMPTIONS
 from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, Hazard, find_hazard, list_hazards, list_unguaranteed
 from kubeproof.conformance.nodes.long_runs.libraries import NEEDS, has_long_runs, open_library
 from kubeproof.conformance.nodes.long_runs.members import LONG_RUN
 from kubeproof.conformance.nodes.long_runs.phases import add_phases
 from kubeproof.conformance.nodes.long_runs.properties import SENTENCES, Failure
+from kubeproof.conformance.nodes.long_runs.reproductions import is_reproduced
 from kubeproof.conformance.nodes.long_runs.run import repeat_run
 from kubeproof.conformance.nodes.long_runs.saving import Saved, write_long_run
 from kubeproof.conformance.nodes.long_runs.shrinking import Shrinker
@@ -93,6 +94,7 @@ class NodeCheck:
                 take_runs(plan, tally, self.processors, self.limits)
                 if self._may_pass(tally):
                     replace_ended_runs(plan, tally, self.processors, self.limits)
+                    cover_features(plan, tally, self.limits)
         except INTERRUPTIONS as stop:
             account.gaps.append(make_gap(stop))
         if takes_runs:
@@ -100,7 +102,7 @@ class NodeCheck:
             details.whole_runs = tally.whole_runs
             details.walked = tally.steps
             self._add_coverage(plan, tally)
-            self._add_failures(plan, tally, family, details)
+            self._add_failures(_withdraw_fixed_hazards(plan, tally), tally, family, details)
         omit_accepted(account, _identify)
         remaining = {*map(make_key, account.findings)}
         details.causes = [problem for problem in details.causes if problem.key in remaining]
@@ -167,6 +169,18 @@ class NodeCheck:
                     findings[problem.key] = findings[problem.key]._replace(excuse=_make_excuse(hazard, failure))
             details.causes.append(problem)
         self._account.findings += findings.values()
+
+
+def _withdraw_fixed_hazards(plan: Plan, tally: Tally) -> Plan:
+    """Take a hazard from the examples, and from the returned plan, for each cause that the node's known bug no longer has."""
+    excused = {key: example for key, example in tally.examples.items() if example.hazard}
+    if plan.node in NAMES or not excused:
+        return plan
+    with open_library(plan.node) as library:
+        causes = sorted({example.failure.cause for example in excused.values()})
+        fixed = {cause for cause in causes if not is_reproduced(library, cause)}
+    tally.examples |= {key: example._replace(hazard=None) for key, example in excused.items() if example.failure.cause in fixed}
+    return plan._replace(hazards=[hazard for hazard in plan.hazards if fixed.isdisjoint(hazard.causes)])
 
 
 def _identify(finding: AnyFinding) -> str | None:

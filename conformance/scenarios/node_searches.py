@@ -12,7 +12,7 @@ from msgspec import structs
 
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes import causes
-from kubeproof.conformance.nodes.catalogue import REFERENCE, find_command, query_abilities
+from kubeproof.conformance.nodes.catalogue import NAMES, REFERENCE, find_command, query_abilities
 from kubeproof.conformance.nodes.options import collect_changed_options, refuse
 from kubeproof.conformance.nodes.process import ProgramFailed
 from kubeproof.conformance.nodes.properties import WITH_CAUSES
@@ -54,6 +54,7 @@ def search_scenarios(
     """
     if node != REFERENCE and find_command(node) is None:
         raise InvalidInput("scenarios", None, f"expected a SCENARIO for {node}; `kubeproof explore --list` describes them")
+    unguaranteed = [id_ for id_ in unguaranteed if node in NAMES or _is_still_violated(id_, node, family, limits)]
     scenarios = {}
     for name in _list_own(family) or _list_general():
         try:
@@ -67,6 +68,14 @@ def search_scenarios(
         show_progress(f"{position} of {len(scenarios)} exhaustive scenarios")
         for outcome in outcomes:
             _add_search(name, outcome, account, details)
+    account.checked = [id_ for id_ in account.checked if id_ not in unguaranteed]
+    account.outside |= dict.fromkeys(unguaranteed, "a known bug of the library violates it")
+
+
+def _is_still_violated(id_: str, node: str, family: str | None, limits: Limits) -> bool:
+    """Return whether a scenario of the library's known bugs violates a property on this node, as it does on the release."""
+    names = [path.stem for path in list_shipped("full") if path.stem.startswith(f"{family}-") and load(path.stem).property == id_]
+    return any(_search_once(name, _adapt(name, node, {}, ()), limits).result.property == id_ for name in names)
 
 
 def _generate_passing(group: str, prefix: str) -> Iterator[str]:

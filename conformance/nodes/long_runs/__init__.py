@@ -10,4 +10,5 @@ a *storm* of faults, and then a *calm* in which the cluster must work again, lik
 - `run` puts these together, `shrinking` reduces a failure, and `story` words it, and `saving` writes it.
 - `campaign` takes many runs, and groups their failures by cause. `phases` accounts for what they have checked.
 - `hazards` has the known bugs of the shipped releases, and `flaws` the code by which a checkout is told to have them.
+- `reproductions` tells whether a checkout or a command still shows such a bug.
 """

@@ -14,6 +14,7 @@ from typing import NamedTuple
 from kubeproof.conformance.nodes.long_runs.features import draw_features
 from kubeproof.conformance.nodes.long_runs.hazards import Hazard, find_hazard
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
+from kubeproof.conformance.nodes.long_runs.members import SNAPSHOT
 from kubeproof.conformance.nodes.long_runs.properties import Failure
 from kubeproof.conformance.nodes.long_runs.run import Case, Run, draw_run
 from kubeproof.conformance.nodes.long_runs.shrinking import cut_case
@@ -25,10 +26,12 @@ from kubeproof.conformance.workers.processes import map_in_order
 
 RUNS_PER_TASK = 50
 STEPS_MAX = 1_600_000
-"""The budget if the user names no number of runs. At least half of it must go into whole runs."""
+"""The budget if the user names no number of runs. At least half of either budget must go into whole runs."""
 RUNS_FACTOR_MAX = 5
 STEPS_FACTOR_MAX = 2
 """How far a budget is exceeded to replace the runs that excused failures have ended."""
+COVERING_RUNS_MAX = 60
+"""How many further runs may look for the features that only ended runs have had."""
 
 
 class Plan(NamedTuple):
@@ -68,6 +71,9 @@ class Tally:
     judged: set[str] = field(default_factory=set)
     interrupted: set[str] = field(default_factory=set)
     """Trials, as in a Record."""
+    of_whole: set[str] = field(default_factory=set)
+    of_ended: set[str] = field(default_factory=set)
+    """The settings and the kinds of step that the whole runs have had, and the others."""
     failed: Counter[str] = field(default_factory=Counter)
     examples: dict[str, Example] = field(default_factory=dict)
     stop: LimitReached | None = None
@@ -82,6 +88,8 @@ class Tally:
         self.checked |= other.checked
         self.judged |= other.judged
         self.interrupted |= other.interrupted
+        self.of_whole |= other.of_whole
+        self.of_ended |= other.of_ended
         self.failed += other.failed
         for key, example in other.examples.items():
             if key not in self.examples or example.rank() < self.examples[key].rank():
@@ -92,7 +100,7 @@ class Tally:
         return self.runs / plan.runs if plan.runs else self.steps / STEPS_MAX
 
     def has_enough_whole_runs(self, plan: Plan) -> bool:
-        return self.whole_runs >= plan.runs if plan.runs else 2 * self.whole_steps >= STEPS_MAX
+        return 2 * self.whole_runs >= plan.runs if plan.runs else 2 * self.whole_steps >= STEPS_MAX
 
 
 def take_runs(plan: Plan, tally: Tally, processors: int, limits: Limits) -> None:
@@ -114,9 +122,26 @@ def replace_ended_runs(plan: Plan, tally: Tally, processors: int, limits: Limits
     size = RUNS_PER_TASK
     runs_left = None
     if plan.runs:
-        size = min(size, 1 + max(0, plan.runs - tally.whole_runs) // 4)  # So the last task takes few needless runs.
+        size = min(size, 1 + max(0, plan.runs // 2 - tally.whole_runs) // 4)  # So the last task takes few needless runs.
         runs_left = share_max * plan.runs - tally.runs
     _take_until(is_done, _split_seeds(plan.seed + tally.runs, size, runs_left), plan, tally, processors, limits)
+
+
+def cover_features(plan: Plan, tally: Tally, limits: Limits) -> None:
+    """Take further runs until each feature of an ended run was in a whole one, too. Raises InvalidInput and LimitReached."""
+    if tally.of_ended <= tally.of_whole or not tally.has_enough_whole_runs(plan):
+        return
+    runs_max = tally.runs + COVERING_RUNS_MAX
+    with open_library(plan.node) as library, throttle_collector():
+        for seed in count(plan.seed + tally.runs):
+            lacking = tally.of_ended - tally.of_whole
+            if not lacking or tally.runs >= runs_max:
+                return
+            limits.check()
+            features = draw_features(seed, library.options, plan.given, plan.members)
+            # Some settings are rare, so only the seeds that draw one are taken. Which steps a run has shows only afterwards.
+            if lacking & features.name_settings() or not all("=" in name for name in lacking):
+                tally.add(_count_run(draw_run(library, features), plan.hazards))
 
 
 def _take_until(
@@ -158,10 +183,15 @@ def _take_some(plan: Plan, limits: Limits, seeds: range) -> Tally:
 def _count_run(run: Run, hazards: Sequence[Hazard]) -> Tally:
     record = run.cluster.record
     tally = Tally(1, len(run.cluster.history), judged=record.judged, interrupted=record.interrupted)
+    features = run.cluster.features.name_settings()
+    features |= {step.name for step in run.cluster.history if step.event or step.name == SNAPSHOT}
     if run.is_whole:
+        tally.of_whole = features
         tally.whole_runs = 1
         tally.whole_steps = tally.steps
         tally.checked = {*record.checked}
+    else:
+        tally.of_ended = features
     for key, (failure, _) in run.failures.items():
         tally.failed[key] = 1
         tally.examples[key] = Example(failure, cut_case(run, key), find_hazard(hazards, failure, run.list_steps(key)))

@@ -56,6 +56,10 @@ class Features(Struct, frozen=True, forbid_unknown_fields=True):
     """How often each member gets its messages in the calm, within a tenth of an election timeout."""
     trials: tuple[Trial, ...]
 
+    def name_settings(self) -> set[str]:
+        """Return the size and each option of a run, as in `pre_vote=true`."""
+        return {f"{name}={str(value).lower()}" for name, value in {"members": self.members, **self.options}.items()}
+
 
 def draw_features(
     seed: int, supported: Mapping[str, Option], given: Mapping[str, Option], members: int | None = None

@@ -1,7 +1,7 @@
 """The passages in the sources of each library that have its known bugs, by which a checkout is told to have them.
 
 A checkout has no version number that could be trusted. Each passage is one that the fix on the bug's page changes, and it is in
-all supported versions that have the bug.
+all supported versions that have the bug. A fix elsewhere leaves the passage, and is noticed by reproductions.py.
 """
 
 import re

@@ -1,6 +1,7 @@
 """The known bugs of the shipped releases. Each is tied to its causes, to the steps that it needs, and to the code that has it.
 
-A bug belongs here only after it was confirmed without kubeproof, and has a page under findings/.
+A bug belongs here only after it was confirmed without kubeproof, and has a page under findings/ and, for each of its causes,
+a line in reproductions.ndjson.
 """
 
 from collections.abc import Iterable, Sequence
@@ -145,7 +146,7 @@ HAZARDS: dict[str | None, tuple[Hazard, ...]] = {
 
 
 def list_hazards(family: str | None, node: str) -> Sequence[Hazard]:
-    """Return the bugs of a library that the version behind `--node` has. An unknown version has none that has been fixed."""
+    """Return the bugs of a library that the version behind `--node` may have. An unknown version has none that has been fixed."""
     hazards = HAZARDS.get(family, ())
     if node in NAMES:
         return hazards
@@ -156,9 +157,8 @@ def list_hazards(family: str | None, node: str) -> Sequence[Hazard]:
 
 def list_unguaranteed(family: str | None, node: str) -> Sequence[str]:
     """Return the properties that the library's own scenarios may leave out, since a known bug of this version violates them."""
-    if family != TIKV.name or (is_checkout(node) and not flaws.has_flaw(node, flaws.TIKV_NEXT_INDEX, flaws.TIKV_NEXT_INDEX_FIX)):
-        return ()
-    return ("next_index_above_match_index",)
+    has_flaw = node in NAMES or (is_checkout(node) and flaws.has_flaw(node, flaws.TIKV_NEXT_INDEX, flaws.TIKV_NEXT_INDEX_FIX))
+    return ("next_index_above_match_index",) if family == TIKV.name and has_flaw else ()
 
 
 def find_hazard(hazards: Iterable[Hazard], failure: Failure, steps: Sequence[Step]) -> Hazard | None:

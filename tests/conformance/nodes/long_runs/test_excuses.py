@@ -3,14 +3,19 @@
 from pathlib import Path
 
 import pytest
+from msgspec import json
 
 import kubeproof
-from kubeproof.conformance.nodes.long_runs import flaws, trials
+from kubeproof.conformance.nodes.long_runs import campaign, flaws, reproductions, stalls, trials
 from kubeproof.conformance.nodes.long_runs.campaign import Plan
+from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, Hazard, list_hazards, list_unguaranteed
+from kubeproof.conformance.nodes.long_runs.libraries import open_library
 from kubeproof.conformance.nodes.long_runs.properties import Failed
+from kubeproof.conformance.nodes.long_runs.saving import Saved
 from kubeproof.conformance.nodes.long_runs.storm import Storm
-from kubeproof.conformance.nodes.programs import ETCD, TIKV
+from kubeproof.conformance.nodes.node import Event
+from kubeproof.conformance.nodes.programs import ETCD, PROGRAMS, TIKV
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.node import NodeDetails
@@ -36,7 +41,7 @@ def check(*accepted, runs=3):
 def fail_before_recovery(monkeypatch, *failure, is_hit=lambda _: True, **symptom):
     def run_trials(calm):
         calm.tick()
-        if is_hit(calm.cluster.features.seed):
+        if is_hit(calm.cluster.features):
             raise Failed(*failure, "it fails", **symptom)
         trials.run_trials(calm)
 
@@ -51,10 +56,30 @@ def test_runs_that_all_end_at_an_accepted_failure_do_not_show_recovery(monkeypat
 
 
 def test_further_runs_replace_those_that_an_accepted_failure_has_ended(monkeypatch):
-    fail_before_recovery(monkeypatch, "votes_once", "at restart", is_hit=lambda seed: seed < 3)
+    fail_before_recovery(monkeypatch, "votes_once", "at restart", is_hit=lambda features: features.seed < 3)
     result, acceptance = check("votes_once: at restart", "members_catch_up: the leader sends nothing")
-    assert (result.verdict, result.details["long_runs"], result.details["whole_runs"]) == (Verdict.HOLDS, 5, 3)
+    assert (result.verdict, result.details["long_runs"] - result.details["whole_runs"]) == (Verdict.HOLDS, 2)
     assert acceptance.tested == set()
+
+
+def test_an_option_with_which_each_run_ends_at_an_accepted_failure_is_not_checked(monkeypatch):
+    fail_before_recovery(monkeypatch, "no_panic", "here", is_hit=lambda features: features.options["pre_vote"])
+    result, _ = check("no_panic: here", runs=4)
+    assert (result.verdict, result.details["whole_runs"] > 1) == (Verdict.UNKNOWN, True)
+    assert "`pre_vote=true`" in result.message
+
+
+def test_nor_is_a_step_that_always_ends_its_run(monkeypatch):
+    def blow(storm):
+        if storm._cluster.features.seed == 1:
+            storm._cluster.take(1, Event("restart"), 0)
+            raise Failed("no_panic", "here", "it fails")
+
+    monkeypatch.setattr(Storm, "blow", blow)
+    monkeypatch.setattr(campaign, "COVERING_RUNS_MAX", 15)
+    monkeypatch.setitem(trials._TRIALS, "restart", lambda _: None)
+    result, _ = check("no_panic: here")
+    assert (result.verdict, "`restart`" in result.message) == (Verdict.UNKNOWN, True)
 
 
 @pytest.mark.parametrize(("property_", "verdict"), [("no_panic", Verdict.UNKNOWN), ("leader_stays", Verdict.HOLDS)])
@@ -85,7 +110,7 @@ def test_a_key_without_a_cause_accepts_nothing(monkeypatch, failure, symptom, wi
 @pytest.mark.parametrize(("needs", "verdict"), [("tick", Verdict.HOLDS), ("restart", Verdict.VIOLATED)])
 def test_a_hazard_excuses_only_a_run_with_the_step_that_it_needs(monkeypatch, needs, verdict):
     monkeypatch.setitem(HAZARDS, ETCD.name, (Hazard("known", "etcd-raft.md", ("here",), (needs,), flaws.ETCD_READ),))
-    fail_before_recovery(monkeypatch, "votes_once", "here", is_hit=lambda seed: seed == 1)
+    fail_before_recovery(monkeypatch, "votes_once", "here", is_hit=lambda features: features.seed == 1)
     assert check(runs=1)[0].verdict is verdict
 
 
@@ -110,7 +135,48 @@ def test_a_checkout_gets_a_hazard_only_if_it_was_never_fixed_there(tmp_path, fil
 def test_an_unknown_version_gets_only_the_hazards_without_a_fix(tmp_path):
     lacking = {*list_hazards(ETCD.name, ETCD.name)} - {*list_hazards(ETCD.name, "./my-adapter --quiet")}
     assert [hazard.id for hazard in lacking] == ["sole_voter_reads_early"]
-    assert [bool(list_unguaranteed(TIKV.name, node)) for node in (TIKV.name, str(tmp_path))] == [True, False]
+    nodes = TIKV.name, str(tmp_path), "./my-adapter --quiet"
+    assert [bool(list_unguaranteed(TIKV.name, node)) for node in nodes] == [True, False, False]
+
+
+REPRODUCTIONS = json.Decoder(Saved).decode_lines(reproductions.FILE.read_bytes())
+
+
+def test_each_cause_of_a_hazard_has_one_reproduction():
+    causes = [(name, cause) for name, hazards in HAZARDS.items() for hazard in hazards for cause in hazard.causes]
+    assert sorted((saved.node, saved.key.partition(": ")[2]) for saved in REPRODUCTIONS) == sorted(causes)
+
+
+@pytest.mark.parametrize("has_calm", [pytest.param(False, marks=pytest.mark.long), pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_each_reproduction_fails_on_its_release(name, has_calm):
+    if reason := PROGRAMS[name].explain_not_built():
+        pytest.skip(reason)
+    causes = [saved.key.partition(": ")[2] for saved in REPRODUCTIONS if (saved.node, saved.has_calm) == (name, has_calm)]
+    with open_library(name) as library:
+        assert [cause for cause in causes if not reproductions.is_reproduced(library, cause)] == []
+
+
+@pytest.mark.parametrize(("is_fixed", "verdict"), [(False, Verdict.HOLDS), (True, Verdict.VIOLATED)])
+def test_a_hazard_that_is_fixed_in_other_code_excuses_no_new_mistake(monkeypatch, is_fixed, verdict):
+    """The reference stands for a command. Its fix is to refuse changes, and its new mistake has the cause of the known bug."""
+    cause = stalls.BEST_LOG_WITHOUT_VOTE
+    monkeypatch.setattr(node_check, "NAMES", ())
+    monkeypatch.setitem(HAZARDS, ETCD.name, (Hazard("known", "etcd-raft.md", (cause,), ("tick",), flaws.ETCD_READ),))
+    fail_before_recovery(monkeypatch, "leader_is_elected", cause, is_hit=lambda features: features.seed == 1)
+    if is_fixed:
+        monkeypatch.setattr(Cluster, "is_allowed", lambda _, event: event.name != "change_membership")
+    assert check(runs=1)[0].verdict is verdict
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not (TIKV.is_built() and ETCD.is_built()), reason="run `kubeproof adapters`")
+def test_a_property_is_left_out_only_if_the_scenario_of_its_bug_still_violates_it():
+    still = [
+        node_searches._is_still_violated("next_index_above_match_index", node, TIKV.name, Limits())
+        for node in (TIKV.name, ETCD.name)
+    ]
+    assert still == [True, False]
 
 
 def search(monkeypatch, *bugs, accepted=()):
