@@ -299,10 +299,14 @@ class Hazard(NamedTuple):
     cause: str
     advice: str
     origin: Origin
+    decisions: tuple[str, ...] = ()
+    """The decisions whose outdated knowledge causes it. Without any, it stands for one decision, whichever that is."""
 
     def describe_limits(self) -> str:
         """Return why a run that has only other faults fails."""
         named = " or ".join(f'"{each}"' for each in sorted(self.when))
+        if self.decisions:
+            named += f" in {' or '.join(self.decisions)}"
         return f"it is declared as a hazard only `when` a run has the fault {named}, which does not explain this one"
 
 

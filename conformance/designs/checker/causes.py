@@ -16,9 +16,11 @@ from kubeproof.models.typed_store.terms import Attribute, walk
 def is_hazard(design: Design, violation: Violation, faults: Iterable[str]) -> bool:
     """Return whether the design declares a violation for the classes of the `faults` that have preceded it."""
     hazard = design.hazards.get(violation.property)
-    named = {*hazard.when.intersection(faults)} if hazard else set()
+    if hazard is None:
+        return False
+    named = {*hazard.when.intersection(faults)}
     # Only a goal can be missed through a stale cache without a write on outdated knowledge.
-    if violation.stale_write is None and violation.property not in design.goals:
+    if not (violation.stale_write and violation.stale_write.is_blamed_by(hazard)) and violation.property not in design.goals:
         named.discard(FaultClass.STALE_CACHE)
     return bool(named)
 
