@@ -178,23 +178,24 @@ def _check_folder(row: FolderFormat, folder: Path, format_: str | None, limits: 
     if archive and archive.damage and not row.takes_damage:
         raise InvalidInput(str(archive.path), None, archive.damage)
     trace = row.merge_logs([Recording(str(root), iter(()))], limits, options) if row.merge_logs else row.judge(root, limits)
-    return _account_for_rest(trace, row, [folder], format_, limits)
+    return account_for_rest(trace, row, [str(folder)], format_, limits)
 
 
 def _check_together(
     row: WholeFormat, inputs: Sequence[Recording], format_: str | None, limits: Limits, options: LogOptions
 ) -> CheckedTrace:
     assert row.merge is not None
-    folders = [Path(path) for path, _ in inputs if is_folder(Path(path))]
     trace = row.merge_logs(inputs, limits, options) if row.merge_logs else row.merge(inputs, limits)
-    return _account_for_rest(trace, row, folders, format_, limits) if folders else trace
+    return account_for_rest(trace, row, [path for path, _ in inputs], format_, limits)
 
 
-def _account_for_rest(
-    trace: CheckedTrace, row: FolderFormat | WholeFormat, folders: Sequence[Path], format_: str | None, limits: Limits
+def account_for_rest(
+    trace: CheckedTrace, row: AnyFormat, paths: Sequence[str], format_: str | None, limits: Limits
 ) -> CheckedTrace:
-    """Add the files of other formats as subjects, unless the user has chosen a format, and name the skipped files."""
-    roots = [*map(find_root, folders)]
+    """Add the files of other formats in any folders as subjects, unless the user has chosen a format, and name skipped files."""
+    roots = [find_root(folder) for folder in map(Path, paths) if is_folder(folder)]
+    if not roots or isinstance(row, Format):
+        return trace
     others = OtherFormats(
         row, trace.files, limits, lambda path: _recognise(path, None, limits)[0], partial(_check_within_folder, limits=limits)
     )
@@ -210,14 +211,17 @@ def _account_for_rest(
     return trace._replace(details=trace.details | CheckDetails(skipped_files=skipped))
 
 
-def _check_within_folder(path: str, limits: Limits) -> Result:
-    """Check a file without options, while the archives around it stay open."""
+def _check_within_folder(paths: Sequence[str], limits: Limits) -> Result:
+    """Check a file, or several that can be merged, without options, while the archives around them stay open."""
+    path = paths[0]
     row, first, blocks = _recognise(path, None, limits)
-    open_: Open = (
-        partial(row.judge, path, blocks, limits)
-        if isinstance(row, WholeFormat)
-        else partial(_open_trace, row, path, first, blocks, limits)
-    )
+    open_: Open
+    if isinstance(row, Format):
+        open_ = partial(_open_trace, row, path, first, blocks, limits)
+    elif row.merge and len(paths) > 1:
+        open_ = partial(row.merge, [Recording(each, _recognise(each, None, limits)[2]) for each in paths], limits)
+    else:
+        open_ = partial(row.judge, path, blocks, limits)
     with UnreadKeys().collect(), SkippedLines().collect():
         return _reach_verdict(path, None, lambda: (row.name, open_), limits, all_violations=False)
 

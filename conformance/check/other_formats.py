@@ -5,6 +5,7 @@ other are left to a command of their own. The dumps of a support bundle need not
 """
 
 import os
+import re
 import shlex
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -30,7 +31,7 @@ FIRST_CHUNKS = 5
 
 
 class OtherFormats:
-    """Searches the folders of a check whose `own` format has `read` some files. The functions are those for a named file."""
+    """Searches the folders of a check whose `own` format has `read` some files. The functions are those for named files."""
 
     def __init__(
         self,
@@ -38,7 +39,7 @@ class OtherFormats:
         read: Collection[str],
         limits: Limits,
         recognise: Callable[[str], Format | WholeFormat],
-        check: Callable[[str], Result],
+        check: Callable[[Sequence[str]], Result],
     ) -> None:
         self.account = Account()
         """It has a subject for each file, whose name is the path."""
@@ -53,6 +54,7 @@ class OtherFormats:
     def search(self, folder: Path) -> None:
         """Add the files of a folder to the account. Raises LimitReached."""
         mergeable: dict[str, list[str]] = defaultdict(list)
+        logs: list[str] = []
         for path in self._list_candidates(folder):
             try:
                 with UnreadKeys().collect():  # The keys of a file that no format recognises deserve no warning.
@@ -63,17 +65,29 @@ class OtherFormats:
                 continue
             if self._is_own(row) or not self._has_mark(path, row.marks):
                 continue
-            if row.merge:
+            if isinstance(row, WholeFormat) and row.merge_logs:  # The logs of a folder are those of one cluster.
+                logs.append(str(path))
+            elif row.merge:
                 mergeable[row.name].append(str(path))
-                continue
-            result = self._check(str(path))
-            if not (row.resembles_dumps and _is_mere_dump(result, is_added=path.parent == folder and not self._is_read(path))):
-                self._take(result)
+            elif not self._is_skipped(path, row, result := self._check([str(path)]), folder):
+                self._take([str(path)], result)
+        if logs and not _is_empty(result := self._check(logs)):
+            self._take(logs, result)
         for name, paths in mergeable.items():
             if len(paths) == 1:
-                self._take(self._check(paths[0]))
+                self._take(paths, self._check(paths))
             else:
                 self._demand(paths, f"has the format {name}, and was not checked")
+
+    def _is_skipped(self, path: Path, row: Format | WholeFormat, result: Result, folder: Path) -> bool:
+        """Whether a file only looks like its format, or is a dump. One that was added beside the logs is the user's sample."""
+        is_invalid = result.verdict is Verdict.INVALID
+        if is_invalid and not re.search(row.certain_start, next(read_chunks(str(path), self._limits), b"")):
+            return True
+        if not (isinstance(row, WholeFormat) and row.resembles_dumps) or any(gap.depends_on_runner for gap in result.gaps):
+            return False
+        is_added = path.parent == folder and not self._is_read(path)
+        return _is_empty(result) or (not is_added and (is_invalid or result.verdict is Verdict.UNKNOWN))
 
     def _is_own(self, row: AnyFormat) -> bool:
         return isinstance(row, WholeFormat) and bool(row.merge_logs and self._own.merge_logs)
@@ -106,14 +120,13 @@ class OtherFormats:
             pass
         return False
 
-    def _take(self, result: Result) -> None:
-        path = result.subject
+    def _take(self, paths: Sequence[str], result: Result) -> None:
         if result.verdict is Verdict.HOLDS:
-            self.account.used.update(self._demand([path]))
+            self.account.used.update(self._demand(paths))
         elif result.verdict is Verdict.VIOLATED:
-            self._demand([path], f"has another format, and violates {result.property}")
+            self._demand(paths, f"has another format, and violates {result.property}")
         else:
-            self._demand([path], "has another format, and does not pass alone")
+            self._demand(paths, "has another format, and does not pass alone")
 
     def _demand(self, paths: Sequence[str], problem: str = "") -> list[Demand]:
         fix = f"check it with `{shlex.join(['kubeproof', 'check', *paths])}`, or omit it with --format {self._own.name}"
@@ -122,11 +135,7 @@ class OtherFormats:
         return subjects
 
 
-def _is_mere_dump(result: Result, *, is_added: bool) -> bool:
-    """Whether a file of a format that resembles dumps is skipped. One that `is_added` beside the logs is the user's sample."""
-    if result.verdict is not Verdict.UNKNOWN:
-        return result.verdict is Verdict.INVALID
-    if any(gap.depends_on_runner for gap in result.gaps):
-        return False
-    is_empty = not result.unmet and all(gap.kind is GapKind.UNCHECKED for gap in result.gaps)
-    return is_empty or not is_added
+def _is_empty(result: Result) -> bool:
+    """Whether the only reason for `unknown` is that the files have nothing to check."""
+    has_no_other_gap = not result.unmet and all(gap.kind is GapKind.UNCHECKED for gap in result.gaps)
+    return result.verdict is Verdict.UNKNOWN and has_no_other_gap

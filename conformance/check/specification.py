@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.check import earlier
-from kubeproof.conformance.check.check import Open, check_input, detect_format
+from kubeproof.conformance.check.check import Open, account_for_rest, check_input, detect_format
 from kubeproof.conformance.check.translated import RealTraces, RecognisedInputs, open_real_traces, recognise_inputs, refuse_format
 from kubeproof.conformance.check.vocabularies import check_in_own_vocabulary
 from kubeproof.conformance.proofs.custom_file import DesignFile, import_declaration, import_specification, is_file_name
@@ -145,10 +145,12 @@ def check_against(
             return FORMAT, partial(check_custom, texts, None) if is_file_name(name) else partial(check_shipped, texts)
         inputs = recognise(texts)
         if is_file_name(name):
-            return inputs.format.name, partial(check_custom, texts, inputs)
+            return inputs.format.name, lambda: account_for_rest(
+                check_custom(texts, inputs), inputs.format, paths, format_, limits
+            )
         refuse_hazards()
         traces = open_real_traces(name, inputs, limits, LogOptions(cache_lag_s=cache_lag_s, jobs=jobs))
-        return traces.format, partial(check_real, traces)
+        return traces.format, lambda: account_for_rest(check_real(traces), inputs.format, paths, format_, limits)
 
     return check_input(" ".join(paths), format_ or FORMAT, detect, limits)
 

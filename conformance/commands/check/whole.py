@@ -2,10 +2,11 @@
 
 from functools import partial
 
+from kubeproof.conformance.catalogue import load_formats
 from kubeproof.conformance.commands.check.options import CheckOptions
 from kubeproof.conformance.conform.cluster.trace import SYSTEM
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.reading.format import CheckedTrace, LogOptions
+from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, LogOptions
 from kubeproof.conformance.run.results.result import InvalidInput, Result
 from kubeproof.conformance.run.run import peek_header
 from kubeproof.conformance.run.settings.releases import choose_release
@@ -34,6 +35,7 @@ def check_whole_cluster(options: CheckOptions, limits: Limits) -> Result:
 
 
 def _check(options: CheckOptions, limits: Limits) -> CheckedTrace:
+    from kubeproof.conformance.check.check import account_for_rest
     from kubeproof.conformance.conform.cluster.checker.reading import check_recording, check_run
 
     for word in options.list_flags():
@@ -43,4 +45,7 @@ def _check(options: CheckOptions, limits: Limits) -> CheckedTrace:
     given = LogOptions((), options.cache_lag, options.scheduler_profiles, options.custom_controllers)
     if _is_run(options):
         return check_run(options.files[0], release, given, limits)
-    return check_recording(options.files, release, given, limits)
+    trace = check_recording(options.files, release, given, limits)
+    [logs] = [row for row in load_formats() if isinstance(row, FolderFormat) and row.merge_logs]
+    # Only watches and requests were read. So the other logs of the cluster count as another format, and are checked apart.
+    return account_for_rest(trace, logs._replace(merge_logs=None), options.files, options.format, limits)

@@ -147,8 +147,8 @@ class Format(NamedTuple):
     relate: Relate | None = None
     marks: Sequence[bytes] = (b"",)
     """Each file of this format has one of them, apart from backslashes. They spare the other files of a folder a search."""
-    resembles_dumps: bool = False
-    """Whether it also recognises files of support bundles that nobody means to check."""
+    certain_start: bytes = b""
+    """A regular expression. An invalid file of a folder whose start lacks it only looks like this format, and is skipped."""
 
 
 Announce = Callable[["CheckedTrace"], None]
@@ -282,7 +282,9 @@ class WholeFormat(NamedTuple):
     """Whether a file that no format accepts has this one, by its path and its text."""
     relate: Relate | None = None
     marks: Sequence[bytes] = (b"",)
+    certain_start: bytes = b""
     resembles_dumps: bool = False
+    """Whether it also recognises files of support bundles that nobody means to check."""
 
 
 class FolderFormat(NamedTuple):

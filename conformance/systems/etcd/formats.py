@@ -86,7 +86,13 @@ def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> 
     raise InvalidInput(path, 1, "expected the folder of the report, which has the operations of all clients, got those of one")
 
 
-_make_etcdctl_format = partial(WholeFormat, "etcdctl", marks=(b'"cluster_id"', b'"Endpoint"'), resembles_dumps=True)
+_make_etcdctl_format = partial(
+    WholeFormat,
+    "etcdctl",
+    marks=(b'"cluster_id"', b'"Endpoint"'),
+    certain_start=rb'"[Hh]eader": ?\{[^{}]*"revision"',
+    resembles_dumps=True,
+)
 FORMATS = (
     WholeFormat(
         "etcd-report",

@@ -37,6 +37,8 @@ def _is_first(line: bytes) -> bool:
 
 _SIGNATURE = Signature(("i", "op"), ("i", "do"), ("case", "steps"), ("meta", "server"), others=("req", "resp"))
 _BEGINS = '"meta" or "case" (recorded answers of etcd)'
+_CERTAIN = rb'"meta": ?\{[^{}]*"(operations|steps)":|"case": ?"[^{}]*"steps": ?\[|"i": ?\d+, ?"(op|do)":'
+"""A header, a case or a request. Ordinary logs have the keys `meta` and `case`, too."""
 FORMATS = (
-    Format("etcd-answers", _is_first, _open_answers, _BEGINS, _SIGNATURE, marks=(b'"meta"', b'"case"'), resembles_dumps=True),
+    Format("etcd-answers", _is_first, _open_answers, _BEGINS, _SIGNATURE, marks=(b'"meta"', b'"case"'), certain_start=_CERTAIN),
 )

@@ -7,9 +7,11 @@ from pathlib import Path
 import pytest
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.check.specification import check_against
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.result import Result
 from kubeproof.conformance.run.results.verdict import Verdict
+from kubeproof.conformance.validation.several import ALL
 from tests.conformance.check.screens import diagnose, format_result
 from tests.conformance.systems.etcd.test_members import status
 from tests.conformance.systems.jepsen.test_jepsen import TXN
@@ -33,13 +35,18 @@ TWO_LEADERS = "".join(json.dumps(fact) + "\n" for fact in planted.BUGS["two lead
 ELECTED = "".join(json.dumps(fact) + "\n" for fact in planted.ELECTED)
 DIVERGED = json.dumps([status(1, 9, 5), status(2, 9, 4)])
 APART = json.dumps([status(1, 9, 5), status(2, 8, 5)])
+CUT_RESPONSES = '{"meta":{"server":"3.6.0","operations":2}}\n{"i":0,"op":"Put","req":{"ke'
+CUT_OUTPUT = '{"header":{"cluster_id":1,"member_id":2,"revision":5,"raft_term":2},"kvs":"a"}\n'
 DUMPS = {
     "etcd_info/endpoint_status.json": APART,
     "members.json": '{"header":{"cluster_id":1,"member_id":2,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
+    "new-members.json": '{"header":{"cluster_id":1,"member_id":2,"revision":5,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
+    "etcd_info/cut.json": CUT_OUTPUT,
     "table.txt": "| ENDPOINT | ID |\n",
     "cloud.json": '{\n "ClientId": "a",\n "Endpoint": "b"\n}\n',
     "runtime.json": '{\n "Endpoint": "b"\n}\n',
     "proxy.log": '{"meta":{"user":"a"},"text":"started"}\n',
+    "web.log": '{"meta":{"server":"web-1"},"req":{"op":"get"},"case":7}\n',
 }
 
 
@@ -77,6 +84,9 @@ def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], 
         ({"cut.edn": TWO_HOLDERS[:-9]}, "cut.edn"),
         ({"etcd_info/endpoint_status.json": DIVERGED}, "etcd_info/endpoint_status.json"),
         ({"status.json": APART}, "status.json"),
+        ({"a/put.ndjson": CUT_RESPONSES}, "a/put.ndjson"),
+        ({"put.ndjson": CUT_RESPONSES.replace("operations", "ops")}, "put.ndjson"),
+        ({"get.json": CUT_OUTPUT}, "get.json"),
         ({"facts.log": TWO_LEADERS}, "facts.log"),
         ({"mixed.log": ELECTOR + TWO_LEADERS}, "mixed.log"),
         ({"1.log": ELECTED, "2.log": ELECTED}, "1.log in/2.log"),
@@ -93,6 +103,16 @@ def test_a_file_of_another_format_must_pass(
     result = checked(Path("in"), {"pods.json": WATCH} | files, Verdict.UNKNOWN)
     assert f"`kubeproof check in/{named}`" in result.message
     assert check_file("in", result.details["format"], Limits()).verdict is Verdict.HOLDS
+
+
+@pytest.mark.parametrize(
+    ("history", "verdict"), [(HISTORY, Verdict.HOLDS), (TWO_HOLDERS, Verdict.UNKNOWN)], ids=["right", "wrong"]
+)
+def test_so_it_must_beside_logs_that_are_checked_against_a_specification(tmp_path: Path, history: str, verdict: Verdict) -> None:
+    checked(tmp_path, {"pods.json": WATCH, "scheduler.log": ELECTOR, "lock.edn": history}, verdict)
+    result = check_against(ALL, [str(tmp_path)], None, Limits())
+    assert (result.verdict, result.details["skipped_files"]) == (verdict, []), result.message
+    assert check_against(ALL, [str(tmp_path)], "kubernetes", Limits()).verdict is Verdict.HOLDS
 
 
 def test_the_dumps_of_a_bundle_give_no_alarm(tmp_path: Path) -> None:

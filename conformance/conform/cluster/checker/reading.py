@@ -24,7 +24,6 @@ from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.settings.acceptance import get_accepted_keys, is_accepting, make_key, reject_wide_key
-from kubeproof.conformance.run.settings.names import join_names
 from kubeproof.conformance.run.settings.releases import choose_release
 from kubeproof.conformance.systems.kubernetes.logs.bundles.parts import Part, Splitter
 from kubeproof.conformance.systems.kubernetes.logs.check import check_recordings
@@ -80,9 +79,7 @@ def check_recording(paths: Sequence[str], release: Release | None, options: LogO
             remarks.append(f"not checked: the API server's guarantees, which need a field of a wrong type ({error})")
     else:
         remarks.append("not checked: the API server's guarantees, since its versions are not from one counter")
-    if skipped:
-        remarks.append(f"skipped, neither watches nor requests: {join_names(skipped)}")
-    return checked._replace(remarks=[*remarks, *checked.remarks])
+    return checked._replace(remarks=[*remarks, *checked.remarks], files=[part.path for part in parts if part.path not in skipped])
 
 
 def _name_skipped(path: str) -> Demand:

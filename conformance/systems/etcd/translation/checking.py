@@ -12,7 +12,7 @@ from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.etcd.histories.judge import require_new_store
 from kubeproof.conformance.systems.etcd.histories.recording import Recording
-from kubeproof.conformance.systems.etcd.histories.report import read_report
+from kubeproof.conformance.systems.etcd.histories.report import list_report_files, read_report
 from kubeproof.conformance.systems.etcd.histories.run import read_run
 from kubeproof.conformance.systems.etcd.translation.answers import read_answers
 from kubeproof.conformance.systems.etcd.translation.backup import Backups
@@ -46,6 +46,8 @@ def _check(
             total.gaps += [*translation.gaps, *recording.unread]
             total.assumptions += translation.assumptions
             total.remarks += [remark for remark in (recording.remark, *translation.remarks) if remark not in ("", *total.remarks)]
+    if is_folder(folder := Path(inputs[0].path)):
+        total.files += map(str, list_report_files(find_root(folder)))
     if not total.logs and not total.gaps:
         total.gaps.append(Gap(GapKind.UNCHECKED, f"the recording has no {lacking}"))
     checked = check_translation(total, check_log)

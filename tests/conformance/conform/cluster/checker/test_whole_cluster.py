@@ -20,6 +20,7 @@ from kubeproof.conformance.run.results.decision import decide
 from kubeproof.conformance.systems.kubernetes.objects.fields import at
 from kubeproof.impl.client.requests import DEPLOYMENTS, PODS, REPLICA_SETS, SERVICES, STATEFUL_SETS, create, delete_by_name, merge
 from kubeproof.impl.release import DEFAULT_RELEASE
+from tests.conformance.check.test_skipped import ELECTOR, TWO_HOLDERS
 from tests.conformance.conform.cluster.checker.recording import (
     Recording,
     check_lines,
@@ -364,6 +365,22 @@ def test_a_recording_passes_only_if_the_scheduler_has_had_its_time_after_the_las
     assert outcome.verdict == verdict, outcome.text
     fixes = [line for line in outcome.text.splitlines() if line.startswith("  fix:")]
     assert (fixes == [f"  fix:  {RECORD_LONGER}"]) == (verdict == "unknown")
+
+
+@pytest.mark.parametrize(
+    ("text", "verdict"),
+    [
+        (ELECTOR, "holds"),
+        (TWO_HOLDERS, "unknown"),
+        (ELECTOR + "F0102 03:05:05.000000 1 server.go:1] leaderelection lost\n", "unknown"),
+    ],
+    ids=["healthy log", "wrong history", "fatal exit"],
+)
+def test_another_file_in_the_folder_of_a_recording_must_pass(text, verdict, tmp_path):
+    (tmp_path / "kube-scheduler.log").write_text(text)
+    (tmp_path / "notes.txt").write_text("nothing\n")
+    outcome = check_recorded(record_pod(), tmp_path, (90, {}))
+    assert (outcome.verdict, "kube-scheduler.log" in outcome.message) == (verdict, verdict == "unknown"), outcome.text
 
 
 def test_a_run_that_is_cut_anywhere_in_a_step_does_not_pass(tmp_path):
