@@ -231,11 +231,12 @@ def test_a_test_that_misses_its_fault_is_replaced(missed, runs, missing):
     assert (len(campaign.trials), campaign.missing_faults) == (runs, missing)
 
 
-def test_a_missed_fault_is_missing_if_no_test_is_left_to_replace_it():
-    campaign = SimpleNamespace(trials=[], missing_faults=0, _choose_faults=lambda: (iter(range(2)), 2))
-    campaign._run_tests = lambda tests: campaign.trials.extend(trial.Trial(test, test == 0) for test in tests)
+@pytest.mark.parametrize(("possible", "reached", "missing"), [(2, 0, 1), (3, 2, 1), (1, 0, 0)])
+def test_a_missed_fault_is_missing_if_no_test_is_left_to_replace_it(possible, reached, missing):
+    campaign = SimpleNamespace(trials=[], missing_faults=0, _choose_faults=lambda: (iter(range(possible)), 2))
+    campaign._run_tests = lambda tests: campaign.trials.extend(trial.Trial(test, test == reached) for test in tests)
     GeneratedCampaign._run_faults(campaign)
-    assert campaign.missing_faults == 1
+    assert campaign.missing_faults == missing
 
 
 def test_the_baseline_excuses_only_the_same_difference():
