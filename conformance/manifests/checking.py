@@ -141,7 +141,7 @@ class _Check:
         given = (manifest.value for _, manifest in chain(inputs.given, inputs.formerly_given))
         chart = inputs.application and inputs.application.chart
         paths = chain((origin.file for origin in inputs.origins.values()), chart.values if chart else ())
-        return SetValues(read_assignments(self.settings.set, self.settings.set_string), given, paths)
+        return SetValues(read_assignments(self.settings.set, self.settings.set_string), given, paths, inputs.computed)
 
     def report_assessed(self, subject: str, inputs: Inputs) -> Result:
         """Return the result of an application of which only invariants were evaluated."""

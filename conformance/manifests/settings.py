@@ -74,3 +74,4 @@ class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     object: KindAndName | None = None
     namespace: str | None = None
     if_slow: bool = False
+    causes: list[str] = []

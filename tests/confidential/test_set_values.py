@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -93,6 +94,23 @@ def test_a_run_keeps_only_the_value_that_its_violation_depends_on():
     text = replay_all()
     assert f"web:{PREFIX}7" in text
     assert not find_markers(text.replace(f"web:{PREFIX}7", ""))
+
+
+@needs_helm
+@pytest.mark.long
+def test_what_a_chart_computes_from_a_value_is_hidden_and_what_it_only_selects_is_not():
+    label = "{{ .Values.url | sha256sum | trunc 16 }}-{{ (urlParse .Values.url).host }}"
+    label += '-{{ if eq .Values.mode "twofold" }}writtendown{{ end }}'
+    values = {"name": "storefront", "strategy": "Recreate", "pool": "zone-1", "tag": "1", "note": "x", "pin": "1"}
+    Path("web/values.yaml").write_text(json.dumps(values))
+    Path("web/values.schema.json").write_text('{"properties": {"mode": {"enum": ["twofold"]}}}')
+    Path("web/templates/web.yaml").write_text(TEMPLATE.replace("{{ .Values.label }}", label))
+    url = "https://vaultedhost/path"
+    done = run(f"manifests web --set url={url},mode=twofold --event rollout --no-suggestions --out out --jobs 1 -v".split())
+    assert (done.returncode, "writtendown" in done.stdout) == (1, True), done.stdout + done.stderr
+    text = done.stdout + done.stderr + replay_all()
+    assert "vaultedhost" not in text
+    assert sha256(url.encode()).hexdigest()[:16] not in text
 
 
 def test_equal_values_stay_equal_and_different_ones_different():

@@ -5,17 +5,19 @@ what the deployed version already had. A property that was observed to fail neve
 the claim, and reported as not checked.
 """
 
+import json
 from collections.abc import Collection, Hashable, Iterator, Sequence
 from functools import partial
 
 from kubeproof.conformance.manifests.explanations.inherited import Inheritance
 from kubeproof.conformance.manifests.explanations.narratives import abbreviate_names
+from kubeproof.conformance.manifests.model.causes import has_one_kind, name_cause
 from kubeproof.conformance.manifests.model.cluster.webhooks import find_fail_closed
 from kubeproof.conformance.manifests.model.cluster.workloads import ROLLING
 from kubeproof.conformance.manifests.model.properties import OF_CONVERGED_STATES, PROPERTIES, WITH_CAUSES
 from kubeproof.conformance.manifests.outcomes import Counterexample, Loss, Outcome, Violation
 from kubeproof.conformance.manifests.planning.rounds import accepts_unfinished
-from kubeproof.conformance.manifests.reading.accepted import LEFT_OUT, WITHDRAWN, advise_acceptance, format_entry
+from kubeproof.conformance.manifests.reading.accepted import KEY, LEFT_OUT, WITHDRAWN, advise_acceptance, format_entry
 from kubeproof.conformance.manifests.reading.left_out import depends_on, find_unaccepted, report_left_out
 from kubeproof.conformance.manifests.reading.reading import Inputs
 from kubeproof.conformance.manifests.review.risks import (
@@ -31,9 +33,10 @@ from kubeproof.conformance.manifests.search.search import LIVELOCK
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.evidence import Place
-from kubeproof.conformance.run.results.details.manifests import Exemption
+from kubeproof.conformance.run.results.details.manifests import Exemption, ManifestWarning
 from kubeproof.conformance.run.results.findings import Finding, accept
 from kubeproof.conformance.run.results.gaps import Doubt, Gap, GapKind
+from kubeproof.conformance.run.text.english import join_with_and
 from kubeproof.conformance.systems.kubernetes.inputs.custom_kinds.custom import LeftOut
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
@@ -174,12 +177,54 @@ def _select_reported(outcome: Outcome, inputs: Inputs, inheritance: Inheritance)
 def find_user_reason(inputs: Inputs, example: Counterexample) -> str | None:
     """Return why the user accepts a violation, or None if no acceptance fits its event, property and objects."""
     name = example.violation.property
-    find = partial(inputs.find_acceptance_reason, name, example.event, needs_delay=example.needs_delay)
+    cause = name_cause(example.violation.code)
+    is_sole = has_one_kind(inputs.causes.get(example.identity[:3], ()))
+    find = partial(
+        inputs.find_acceptance_reason, name, example.event, needs_delay=example.needs_delay, cause=cause, is_sole=is_sole
+    )
     if name == "budget_kept" and example.workloads:
         # Each workload of a shared budget can break it alone, and the search keeps only one counterexample for all of them.
         reasons = [find([workload, *example.violation.objects]) for workload in example.workloads]
         return None if None in reasons else reasons[0]
     return find(list_concerned(example) or [*inputs.origins])  # An invariant without an offender concerns all objects.
+
+
+def collect_causes(outcomes: Sequence[Outcome]) -> dict[tuple[str, str, Ref | None], set[str]]:
+    """Return the names of the causes for each event, property and object."""
+    causes: dict[tuple[str, str, Ref | None], set[str]] = {}
+    for outcome in outcomes:
+        for example in outcome.counterexamples:
+            if cause := name_cause(example.violation.code):
+                causes.setdefault(example.identity[:3], set()).add(cause)
+    return causes
+
+
+def list_causes(inputs: Inputs, example: Counterexample) -> list[str]:
+    """Return the causes for which the object of a violation fails its property in any event."""
+    known = [names for (_, *failure), names in inputs.causes.items() if failure == [example.violation.property, example.subject]]
+    return sorted({name for names in known for name in names})
+
+
+def list_fact_causes(inputs: Inputs, fact: Risk) -> list[str]:
+    """Return the causes of all facts by which the object of one violates its property."""
+    alike = [
+        risk for risk in inputs.risks if (risk.ref, risk.effect, risk.properties) == (fact.ref, fact.effect, fact.properties)
+    ]
+    return sorted({risk.cause for risk in alike})
+
+
+def warn_of_other_causes(
+    inputs: Inputs, name: str, event: str, refs: Sequence[Ref], causes: Sequence[str]
+) -> Iterator[ManifestWarning]:
+    """Yield a warning for each entry that would accept the violation of a property if it named these causes."""
+    for entry in inputs.accepted if causes else ():
+        if entry.is_about(name, event, inputs.add_owners(refs)) and not entry.if_slow:
+            covered = join_with_and(entry.causes) if entry.causes else "one kind of cause"
+            text = f"the entry that accepts {name} covers only {covered}, but {refs[0]} fails for {join_with_and(causes)}"
+            written = (
+                f"`causes = {json.dumps(causes)}`" if entry.field == KEY else f"`because {','.join(causes)}` before its colon"
+            )
+            yield ManifestWarning(text, entry.file, entry.line, advice=f"if you accept all of that, give the entry {written}")
 
 
 def _account_for_rest(example: Counterexample, checked: Sequence[str], inputs: Inputs) -> Account:
@@ -227,7 +272,8 @@ def _find_risk_reason(inputs: Inputs, event: str, risk: Risk) -> str | None:
     """Return why the user accepts a risk. An entry for the warnings or the unmodelled fields of an object excuses no fact."""
     if risk.effect is not Effect.FACT:
         return inputs.find_acceptance_reason(risk.accepted_as, event, risk.objects)
-    reason = inputs.find_acceptance_reason(risk.properties[0], event, risk.objects)
+    is_sole = has_one_kind(list_fact_causes(inputs, risk))
+    reason = inputs.find_acceptance_reason(risk.properties[0], event, risk.objects, cause=risk.cause, is_sole=is_sole)
     if not reason and risk.accepted_as == WITHDRAWN and risk.target:  # The user may accept the removal of this very object.
         return inputs.find_acceptance_reason(WITHDRAWN, event, [risk.target])
     return reason

@@ -16,11 +16,15 @@ from msgspec import UNSET, structs
 from kubeproof.conformance.manifests.explanations import runs
 from kubeproof.conformance.manifests.explanations.accounts import (
     build_account,
+    collect_causes,
     find_user_reason,
     list_accepted_properties,
+    list_causes,
     list_concerned,
     list_exemptions,
+    list_fact_causes,
     list_open_risks,
+    warn_of_other_causes,
 )
 from kubeproof.conformance.manifests.explanations.briefs import summarize_counterexample, summarize_fact
 from kubeproof.conformance.manifests.explanations.change_remedies import advise_on_change
@@ -38,6 +42,7 @@ from kubeproof.conformance.manifests.explanations.owners import name_owners
 from kubeproof.conformance.manifests.explanations.suggestions import Advice, Adviser
 from kubeproof.conformance.manifests.explanations.values import ValuesFinder
 from kubeproof.conformance.manifests.model.events import DEFAULT_EVENTS, DEFAULT_EVENTS_OF_CHANGE, applies_change
+from kubeproof.conformance.manifests.model.properties import WITH_CAUSES
 from kubeproof.conformance.manifests.outcomes import Counterexample, Exploration, Note, Outcome
 from kubeproof.conformance.manifests.planning.explorer import Explorer
 from kubeproof.conformance.manifests.planning.starts import derive_problem, find_installed_at_minimum, resize
@@ -51,6 +56,7 @@ from kubeproof.conformance.manifests.results.set_values import SetValues
 from kubeproof.conformance.manifests.review.citing import cite
 from kubeproof.conformance.manifests.review.fields.rejections import VALIDATED
 from kubeproof.conformance.manifests.review.risks import FACTS, OBJECTS_ACCEPTED, RENDERED, Effect, Risk
+from kubeproof.conformance.manifests.review.wiring import WIRING
 from kubeproof.conformance.manifests.settings import spell_option
 from kubeproof.conformance.run.disk.files import write_atomically
 from kubeproof.conformance.run.limits import Limits
@@ -119,8 +125,9 @@ def check_manifests(
         if only_new:
             guards = find_guarded(problem, inputs.former_change, chosen, limits, explorer)
             problem = replace(problem, guarded=guards.guarded)
-        uncompared = tuple(filter(applies_change, chosen)) if is_compared and not only_new else ()
-        searched = replace(problem, tells_causes=is_compared, uncompared=uncompared)
+        tells_causes = is_compared or any(entry.property in (*WITH_CAUSES, *WIRING) for entry in inputs.accepted)
+        uncompared = [event for event in chosen if not is_compared or (applies_change(event) and not only_new)]
+        searched = replace(problem, tells_causes=tells_causes, uncompared=tuple(uncompared) if tells_causes else ())
         exploration = explorer.explore(
             searched,
             chosen,
@@ -145,7 +152,7 @@ def check_manifests(
     notes = [note for outcome in outcomes for note in _list_notes(outcome, problem)]
     excesses = list_excess_risks(outcomes, inputs, only_new=only_new)
     outages = list_needless_outages(outcomes, inputs, only_new=only_new)
-    inputs = replace(inputs, risks=(*inputs.risks, *excesses, *outages))
+    inputs = replace(inputs, risks=(*inputs.risks, *excesses, *outages), causes=collect_causes(outcomes))
     risks = list_open_risks(inputs, "", inputs.inherited if only_new else ())
     warnings = [risk for risk in risks if risk.effect is Effect.WARNING and risk.accepted_as not in inputs.forbidden]
     remarks = [str(risk) for risk in inputs.risks if risk.effect is not Effect.FACT and risk not in warnings]
@@ -287,21 +294,30 @@ class _Reporter:
         at_minimum = find_installed_at_minimum(self.problem, outcome.event) if examples else set()
         violations: list[ManifestViolation] = []
         accepted = []
+        warnings: list[ManifestWarning] = []
         for finding in account.findings:
             if finding.property in FACTS:
-                fact = _report_fact(finding, self.inputs)
+                [risk] = [item for item in finding.evidence if isinstance(item, Risk)]
+                fact = _report_fact(finding, risk, self.inputs)
                 if finding.excuse:
                     accepted.append(AcceptedViolation(fact.property, fact.object, fact.message, finding.excuse.effect))
                 else:
-                    violations.append(self._add_entry(fact, finding.objects))
+                    causes = list_fact_causes(self.inputs, risk)
+                    violations.append(self._add_entry(fact, finding.objects, causes))
+                    warnings += warn_of_other_causes(self.inputs, finding.property, outcome.event, risk.objects, causes)
                 continue
             example = examples[finding.property, finding.code, *finding.objects]
             if finding.excuse:
                 accepted.append(_report_accepted(example, finding.excuse.effect))
             else:
                 violation = self._report_violation(example, len(violations) + 1, at_minimum)
-                violations.append(self._add_entry(violation, [*finding.objects, *example.workloads]))
+                causes = list_causes(self.inputs, example)
+                violations.append(self._add_entry(violation, [*finding.objects, *example.workloads], causes))
+                warnings += warn_of_other_causes(self.inputs, finding.property, outcome.event, list_concerned(example), causes)
         details = basis | EvidenceDetails(line=None, evidence=[])
+        for warning in dict.fromkeys(warnings):
+            details.warnings = [*details.warnings, warning]
+            details.notes = [*details.notes, warning.what]
         details.event = outcome.event
         details.distinct = outcome.states
         details.kept = outcome.kept or UNSET
@@ -320,12 +336,13 @@ class _Reporter:
         seconds = outcome.seconds + time.perf_counter() - started
         return decision.make_result(self.subject, KIND, details, message=_summarize(decision, len(accepted)), seconds=seconds)
 
-    def _add_entry(self, violation: ManifestViolation, objects: Sequence[object]) -> ManifestViolation:
+    def _add_entry(self, violation: ManifestViolation, objects: Sequence[object], causes: Sequence[str]) -> ManifestViolation:
         if self.offers_entries:
             owners = {stand_in.ref: stand_in.owner for stand_in in self.inputs.stand_ins}
             refs = [ref for ref in objects if isinstance(ref, Ref)]
             owner = next((owners.get(ref, ref) for ref in refs), None)
-            violation.accept = format_entry(violation.property, owner, if_slow=bool(violation.slow_components))
+            shown = [*map((self.set_values or SetValues()).hide, causes)]
+            violation.accept = format_entry(violation.property, owner, if_slow=bool(violation.slow_components), causes=shown)
         return violation
 
     def _report_violation(self, counterexample: Counterexample, number: int, at_minimum: Collection[Ref]) -> ManifestViolation:
@@ -390,9 +407,8 @@ class _Reporter:
         return [invariant for invariant in invariants if invariant.name == counterexample.violation.property]
 
 
-def _report_fact(finding: AnyFinding, inputs: Inputs) -> ManifestViolation:
+def _report_fact(finding: AnyFinding, risk: Risk, inputs: Inputs) -> ManifestViolation:
     """Return a certain fact as a violation without steps."""
-    [risk] = [item for item in finding.evidence if isinstance(item, Risk)]
     place = risk.make_place(format_ref(risk.ref))
     return ManifestViolation(
         property=finding.property,

@@ -1,4 +1,4 @@
-"""The `Cause` of a violation, by which `verify --base` tells a new one from an old one of the same object.
+"""The `Cause` of a violation, by which `verify --base` and `accept` tell a new one from a known one of the same object.
 
 A rollout that may wait for a volume must not excuse a quota that stops every rollout. A cause has no counts, and no names of
 pods, nodes, budgets or quotas, so that it stays the same if a change only scales or renames something. `search/diagnosis.py`
@@ -20,6 +20,7 @@ These causes are told apart:
 replicas, further causes are sought only in three worst-case orders of steps.
 """
 
+from collections.abc import Iterable
 from enum import StrEnum, auto
 from typing import NamedTuple
 from urllib.parse import quote, unquote
@@ -70,6 +71,17 @@ def decode_cause(code: str) -> Cause | None:
         return None
     reason, *details = map(unquote, code.removeprefix(CAUSE_PREFIX).split(","))
     return Cause(Reason(reason), tuple(details))
+
+
+def name_cause(code: str) -> str:
+    """Return how an entry of `accept` names the cause in the code of a finding, such as `quota/pods`, or else nothing."""
+    cause = decode_cause(code)
+    return "/".join(map(quote, filter(None, (cause.reason, *cause.details)))) if cause else ""
+
+
+def has_one_kind(names: Iterable[str]) -> bool:
+    """Return whether one mistake may explain the causes with these names, as a quota can limit both CPU and memory."""
+    return len({name.partition("/")[0] for name in names}) <= 1
 
 
 def is_relaxed(code: str, former: str) -> bool:

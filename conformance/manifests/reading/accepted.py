@@ -4,7 +4,8 @@ They come from the configuration's `accept` list, or from an annotation on the o
 
     kubeproof.io/accept: "PROPERTY on EVENT: REASON"
 
-With `if slow` before the colon, it accepts only a violation that no ordinary order of steps has.
+With `if slow` before the colon, it accepts only a violation that no ordinary order of steps has. With
+`because CAUSE,CAUSE` before that, it accepts only these causes (model/causes.py).
 
 This module parses both into an `Acceptance`, which can tell whether it covers a violation. Near misses of the annotation's name
 or of a kind are errors, so that a typo does not go unnoticed.
@@ -49,7 +50,7 @@ FILE = "File"
 KINDS_BY_ALIAS = {
     alias: kind.name for kind in KINDS if kind.plural in DECISIVE for alias in (kind.singular, kind.plural, *kind.short_names)
 }
-LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))?( +if +slow)? *: *(\S.*)")
+LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))?(?: +because +([^\s:]+))?( +if +slow)? *: *(\S.*)")
 
 
 class Acceptance(NamedTuple):
@@ -66,17 +67,27 @@ class Acceptance(NamedTuple):
     field: str = ANNOTATION
     if_slow: bool = False
     """Whether it accepts only the violations that need a slow component."""
+    causes: tuple[str, ...] = ()
+    """The names of the causes that it accepts. Without any, it stands for one kind of cause, whichever that is."""
 
-    def covers(self, property_: str, event: str, refs: Iterable[Ref], *, needs_delay: bool = False) -> bool:
-        """Whether it accepts a violation that concerns these objects. If so, it counts as needed (`Usage`)."""
+    def covers(
+        self, property_: str, event: str, refs: Iterable[Ref], *, needs_delay: bool = False, cause: str = "", is_sole: bool = True
+    ) -> bool:
+        """Whether it accepts a violation that concerns these objects. If so, it counts as needed (`Usage`).
+
+        The `cause` of the violation `is_sole` if the property fails for no other kind of cause there.
+        """
         if self.if_slow and not needs_delay:
             return False
-        wanted = self.kind, self.namespace, self.name
-        is_meant = any(map(self.matches, refs))
-        is_covered = self.property == property_ and self.applies_to(event) and (is_meant or not any(wanted))
+        is_covered = self.is_about(property_, event, refs) and (cause in self.causes if self.causes else is_sole)
         if is_covered and (usage := _USAGE.get()):
             usage.needed.add(_identify(self))
         return is_covered
+
+    def is_about(self, property_: str, event: str, refs: Iterable[Ref]) -> bool:
+        """Whether it fits the property, the event and one of the objects of a violation."""
+        is_meant = any(map(self.matches, refs)) or not any((self.kind, self.namespace, self.name))
+        return self.property == property_ and self.applies_to(event) and is_meant
 
     def applies_to(self, event: str) -> bool:
         """Whether it accepts violations in an event."""
@@ -137,7 +148,17 @@ def _identify(entry: Acceptance) -> Acceptance:
 def parse_configured(accept: Accept, file: str, line: int | None) -> Acceptance:
     """Parse an entry of the configuration's `accept` list. Raises InvalidInput."""
     acceptance = Acceptance(
-        accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, KEY, accept.if_slow
+        accept.property,
+        accept.reason,
+        accept.event,
+        None,
+        accept.namespace,
+        None,
+        file,
+        line,
+        KEY,
+        accept.if_slow,
+        (*accept.causes,),
     )
     if accept.object is None:
         return acceptance
@@ -153,7 +174,7 @@ def _is_near_miss(kind: str) -> bool:
     return kind not in KINDS_BY_ALIAS and bool(get_close_matches(kind, KINDS_BY_ALIAS, cutoff=0.8))
 
 
-def format_entry(property_: str, ref: Ref | None, *, if_slow: bool = False) -> str:
+def format_entry(property_: str, ref: Ref | None, *, if_slow: bool = False, causes: Sequence[str] = ()) -> str:
     """Return the entry of `accept` that covers a property of one object."""
     fields = {"property": property_}
     if ref:
@@ -162,15 +183,17 @@ def format_entry(property_: str, ref: Ref | None, *, if_slow: bool = False) -> s
         if ref.namespace not in ("", "default"):
             fields["namespace"] = ref.namespace
     pairs = ", ".join(f"{key} = {json.dumps(text, ensure_ascii=False)}" for key, text in fields.items())
+    if causes:
+        pairs += f", causes = {json.dumps(causes)}"
     if if_slow:
         pairs += ", if_slow = true"
     return f'{{ {pairs}, reason = "REASON" }}'
 
 
-def advise_acceptance(property_: str, ref: Ref | None, purpose: str = "") -> str:
+def advise_acceptance(property_: str, ref: Ref | None, purpose: str = "", causes: Sequence[str] = ()) -> str:
     """Return the sentence that tells how to accept a property of one object. It starts with the `purpose` of that."""
     purpose = purpose or ("To pass without checking it" if property_ == LEFT_OUT else "If that is intended")
-    return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref)}]`"
+    return f"{purpose}, add to kubeproof.toml `accept = [{format_entry(property_, ref, causes=causes)}]`"
 
 
 def advise_annotation(property_: str) -> str:
@@ -207,4 +230,5 @@ def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[
 def _parse_line(location: Acceptance, text: str) -> Acceptance:
     if not (parts := LINE.fullmatch(text)):
         raise location.make_error(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {quote_value(text)}")
-    return location._replace(property=parts[1], event=parts[2], if_slow=bool(parts[3]), reason=parts[4])
+    causes = tuple(parts[3].split(",")) if parts[3] else ()
+    return location._replace(property=parts[1], event=parts[2], causes=causes, if_slow=bool(parts[4]), reason=parts[5])

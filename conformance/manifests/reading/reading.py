@@ -158,6 +158,10 @@ class Inputs:
     choice: ReleaseChoice = DEFAULT_CHOICE
     former_choice: ReleaseChoice | None = None
     """The release of the deployed version, if it differs."""
+    computed: Collection[str] = field(default=(), repr=False)
+    """The words that charts have computed from the values of `--set`, and that no output may show."""
+    causes: Mapping[tuple[str, str, Ref | None], Collection[str]] = field(default_factory=dict)
+    """The names of the causes that the search has found, by the event, the property and the object that violates it."""
 
     @cached_property
     def by_ref(self) -> Mapping[Ref, Json]:
@@ -196,12 +200,20 @@ class Inputs:
         record(Account(used={make_demand(each, f"event {event}") for each in assessment.evaluated for event in each.events}))
         return replace(self, origins=origins, accepted=tuple(accepted), assessment=assessment)
 
-    def find_acceptance_reason(self, property_: str, event: str, refs: Iterable[Ref], *, needs_delay: bool = False) -> str | None:
+    def find_acceptance_reason(
+        self, property_: str, event: str, refs: Iterable[Ref], *, needs_delay: bool = False, cause: str = "", is_sole: bool = True
+    ) -> str | None:
         """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
+        concerned = self.add_owners(refs)
+        for entry in self.accepted:
+            if entry.covers(property_, event, concerned, needs_delay=needs_delay, cause=cause, is_sole=is_sole):
+                return entry.reason
+        return None
+
+    def add_owners(self, refs: Iterable[Ref]) -> list[Ref]:
+        """Return some objects, and the custom ones for which they stand."""
         concerned = [*refs]
-        concerned += [stand_in.owner for stand_in in self.stand_ins if stand_in.ref in concerned]
-        reasons = (entry.reason for entry in self.accepted if entry.covers(property_, event, concerned, needs_delay=needs_delay))
-        return next(reasons, None)
+        return concerned + [stand_in.owner for stand_in in self.stand_ins if stand_in.ref in concerned]
 
 
 def read_inputs(

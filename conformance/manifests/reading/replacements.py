@@ -6,7 +6,7 @@ from copy import deepcopy
 from kubeproof.conformance.manifests.reading.accepted import Acceptance, advise_acceptance
 from kubeproof.conformance.manifests.reading.app_version import AppVersion
 from kubeproof.conformance.manifests.reading.changing import LEFT_TO_OPERATOR
-from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, make_fact
+from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, make_rejection
 from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
 from kubeproof.conformance.systems.kubernetes.inputs.decoding.decoding import Found, find_pod_template
 from kubeproof.conformance.systems.kubernetes.inputs.parsing.documents import Location
@@ -16,10 +16,11 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 def require_accepted(ref: Ref, error: NotReplaced, accepted: Sequence[Acceptance]) -> Risk:
     """Return a rejected update as a fact if the user accepts it. Raises NotReplaced."""
     file, line, problem = error.args
-    if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref]) for entry in accepted):
-        advice = advise_acceptance(OBJECTS_ACCEPTED, ref, "If you replace it by hand before the release")
+    fact = make_rejection(ref, Location(file, line or 1), error.complaint, "replaced")
+    if not any(entry.covers(OBJECTS_ACCEPTED, "", [ref], cause=fact.cause) for entry in accepted):
+        advice = advise_acceptance(OBJECTS_ACCEPTED, ref, "If you replace it by hand before the release", [fact.cause])
         raise NotReplaced(file, line, f"{problem}. {advice}", source=error.source)
-    return make_fact(OBJECTS_ACCEPTED, ref, Location(file, line or 1), error.complaint, "replaced")
+    return fact
 
 
 def replace_by_hand(old: AppVersion, new: AppVersion, refs: Collection[Ref]) -> list[Found]:

@@ -42,11 +42,19 @@ PREFIX_MIN = 12
 class SetValues:
     """The `texts` in some objects that come from assignments, apart from those that are also a name, a number or a setting.
 
-    The `paths` of the application count as names, since a result cites them.
+    The `paths` of the application count as names, since a result cites them. The words that a chart has `computed` from the
+    assignments count as further values.
     """
 
-    def __init__(self, assignments: Iterable[Assignment] = (), objects: Iterable[Json] = (), paths: Iterable[str] = ()) -> None:
+    def __init__(
+        self,
+        assignments: Iterable[Assignment] = (),
+        objects: Iterable[Json] = (),
+        paths: Iterable[str] = (),
+        computed: Iterable[str] = (),
+    ) -> None:
         self._forms = {form for each in assignments for value in each.list_secrets() for form in _list_forms(value)}
+        self._forms |= {(text, _make_pattern(text)) for word in computed for text in (word, *_list_later_tags(word))}
         self._starts = {text[:PREFIX_MIN].lower() for text, _ in self._forms}
         self._placeholders = Placeholders()
         found: dict[str, None] = {}

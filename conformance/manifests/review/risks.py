@@ -4,9 +4,11 @@ Its `Effect` is its class in the contract of docs/ci.md. A certain fact becomes 
 the search becomes a gap. The others fail nothing, unless the user forbids them.
 """
 
+import re
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from enum import Enum, auto
 from typing import NamedTuple
+from zlib import crc32
 
 from msgspec import UNSET, structs
 
@@ -81,6 +83,13 @@ class Risk(NamedTuple):
         return self.ref, self.code, self.target
 
     @property
+    def cause(self) -> str:
+        """How an entry of `accept` names it: its kind, and a digest of the rest, which may have values of the user."""
+        kind, *rest = _list_words((self.code, self.target))
+        name = re.sub(r"\W+", "_", kind).lower()
+        return f"{name}/{crc32(repr(rest).encode()):08x}" if rest else name
+
+    @property
     def objects(self) -> tuple[Ref, ...]:
         """The objects for which a user can accept it."""
         return (self.ref, self.target) if self.target else (self.ref,)
@@ -104,6 +113,20 @@ class Risk(NamedTuple):
 def locate(origin: Origin | None, *keys: Key) -> WrittenField | None:
     """Return a field of an object, if that is in the input."""
     return WrittenField(origin, keys) if origin else None
+
+
+def _list_words(code: object) -> list[str]:
+    """Return the parts of a code as texts that are the same in every run."""
+    if isinstance(code, tuple):
+        return [word for part in code for word in _list_words(part)]
+    if isinstance(code, frozenset):
+        return sorted(word for part in code for word in _list_words(part))
+    return [] if code is None else [getattr(code, "__name__", str(code))]
+
+
+def make_rejection(ref: Ref, location: Location, text: str, kind: str) -> Risk:
+    """Return the fact that the API server rejects an object. The fields that its text names tell it from other rejections."""
+    return make_fact(OBJECTS_ACCEPTED, ref, location, text, (kind, *re.findall(r"(?:metadata|spec|\w+\.)\S*(?=: )", text)))
 
 
 def make_fact(

@@ -169,6 +169,7 @@ ROWS = {
     ),
     "kubeproof.toml accept.object": Demand(ACCEPTED, verify_acceptance('object = "deployment/api"', 1), ONLY_LOOSENS),
     "kubeproof.toml accept.namespace": Demand(ACCEPTED, verify_acceptance('namespace = "shop"', 1), ONLY_LOOSENS),
+    "kubeproof.toml accept.causes": Demand(ACCEPTED, verify_acceptance('causes = ["webhook"]', 1), ONLY_LOOSENS),
     "kubeproof.toml accept.if_slow": Demand(ACCEPTED, verify_acceptance("if_slow = true", 1), ONLY_LOOSENS),
     "kubeproof.toml invariants": Demand(
         PASSING,

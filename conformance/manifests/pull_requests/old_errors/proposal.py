@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from kubeproof.conformance.manifests.reading.accepted import Acceptance, advise_acceptance
-from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, make_fact
+from kubeproof.conformance.manifests.review.risks import OBJECTS_ACCEPTED, Risk, make_rejection
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.machine import record_fault
@@ -48,15 +48,18 @@ class Proposal:
         if is_old and not (doubt and hides_change):
             return "also in the base"
         where, line, problem = error.args
+        facts = []
+        if property_ == OBJECTS_ACCEPTED:
+            facts.append(make_rejection(ref, Location(where, line or 1), state_problem(error, ref), "invalid"))
+        causes = [fact.cause for fact in facts]
         for entry in self.accepted:
-            if entry.name and entry.covers(property_, "", [ref]):
-                if property_ == OBJECTS_ACCEPTED:
-                    self.facts.append(make_fact(property_, ref, Location(where, line or 1), state_problem(error, ref), "invalid"))
+            if entry.name and entry.covers(property_, "", [ref], cause="".join(causes)):
+                self.facts += facts
                 return f"which is accepted ({entry.reason})"
         if is_old and doubt:
             record_fault(doubt)
             return "perhaps only on this machine"
-        advice = advise_acceptance(property_, ref, "To pass without checking it")
+        advice = advise_acceptance(property_, ref, "To pass without checking it", causes)
         raise InvalidInput(where, line, f"{problem.rstrip('.')}. {advice}", source=error.source)
 
 

@@ -5,9 +5,12 @@ import pytest
 import kubeproof
 from kubeproof.conformance.manifests.checking import check_applications
 from kubeproof.conformance.manifests.reading.accepted import Acceptance
+from kubeproof.conformance.manifests.reading.replacements import require_accepted
 from kubeproof.conformance.manifests.settings import Settings
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.results.gaps import GapKind
+from kubeproof.conformance.systems.kubernetes.inputs.applying.updates import NotReplaced
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.workers.executor import WorkerLost
 from tests.conformance.manifests import builders as b
 from tests.conformance.manifests.applications import MOUNTS_CLAIM, claim, decide
@@ -58,6 +61,57 @@ def test_a_deployed_violation_excuses_no_other_object(check, tmp_path, other, ti
     deployed = saved(tmp_path, [*make_stuck("web"), other[0]], "old.yaml")
     result = check([*make_stuck("web"), *other], deployed=deployed, only_new=True)
     assert list_objects(result) == [[title], ["Deployment web"]]
+
+
+def make_blocked(*mistakes):
+    """Return a workload that a strict budget, a second budget or both keep from being drained."""
+    first = budget(maxUnavailable=0 if "strict" in mistakes else 1)
+    second = budget(maxUnavailable=1) | {"metadata": {"name": "other"}}
+    return [workload(), first, second] if "several" in mistakes else [workload(), first]
+
+
+@pytest.mark.parametrize(
+    ("mistakes", "causes", "verdict"),
+    [
+        (["strict"], [], "holds"),
+        (["strict", "several"], [], "violated"),
+        (["strict"], ["strict_budget"], "holds"),
+        (["several"], ["strict_budget"], "violated"),
+        (["strict", "several"], ["strict_budget"], "violated"),
+        (["strict", "several"], ["strict_budget", "several_budgets"], "holds"),
+    ],
+)
+@pytest.mark.parametrize("is_annotated", [False, True])
+def test_an_acceptance_covers_no_further_cause(check, mistakes, causes, verdict, is_annotated):
+    objects = make_blocked(*mistakes)
+    entries = [{"property": "drain_ends", "object": "deployment/web", "causes": causes, "reason": "known"}]
+    if is_annotated:
+        because = f" because {','.join(causes)}" if causes else ""
+        objects[0]["metadata"]["annotations"] = {"kubeproof.io/accept": f"drain_ends on drain{because}: known"}
+        entries = []
+    result = check(objects, accept=entries)
+    assert result.verdict == verdict
+    assert any("several_budgets" in note for note in result.notes) == (verdict == "violated")
+
+
+def test_the_offered_entry_names_its_causes(check, tmp_path):
+    result = check(make_blocked("strict"), deployed=saved(tmp_path, make_blocked(), "old.yaml"), only_new=True)
+    assert 'causes = ["strict_budget"]' in result.violations[0]["accept"]
+
+
+def test_an_accepted_rejection_covers_no_other_field():
+    ref = Ref("Job", "default", "migrate")
+
+    def reject(field):
+        error = NotReplaced("job.yaml", 1, "rejected")
+        error.complaint = f"cannot replace the deployed version: {field}: Invalid value: field is immutable"
+        return error
+
+    cause = require_accepted(ref, reject("spec.template"), [Acceptance("objects_accepted", "known")]).cause
+    entries = [Acceptance("objects_accepted", "known", causes=(cause,))]
+    assert require_accepted(ref, reject("spec.template"), entries).cause == cause
+    with pytest.raises(NotReplaced):
+        require_accepted(ref, reject("spec.completions"), entries)
 
 
 def test_a_forbidden_hazard_is_accepted_for_one_workload(check):
