@@ -52,7 +52,7 @@ def test_the_first_plan_and_an_accepted_effect(author):
     author.run(prepare)
     assert "the operator withstands" in author.run(add_options(test, "--only '^kill-before.*#1$'"))
     author.run(read_block("docs/operators.md", "--accept"))
-    assert "same_state-1a2b3c@down+expire" in author.read("plan.yaml")
+    assert "same_state-1a2b3c@down+expire/step2" in author.read("plan.yaml")
 
 
 @needs_components

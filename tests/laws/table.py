@@ -37,8 +37,8 @@ class Excusing(NamedTuple):
     excusable: Collection[str]
     mistakes: Collection[str]
     way: Way
-    modules: tuple[str, ...] = ()
-    """The modules of declarations.py whose excuses it uses."""
+    sites: tuple[str, ...] = ()
+    """The sites of declarations.py whose excuses it uses. Those of one module are joined, as in `a.py: check HAZARDS*2`."""
     draws: int = 4
     """The number of combinations in CI. With 0, the row is `slow`."""
     serve: Callable | None = None
@@ -62,7 +62,7 @@ class Exempt(NamedTuple):
     """A kind of excuse to which the law cannot apply."""
 
     reason: str
-    modules: tuple[str, ...] = ()
+    sites: tuple[str, ...] = ()
 
 
 def extend(case, options="", files=None):

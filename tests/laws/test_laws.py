@@ -7,7 +7,7 @@ import pytest
 from kubeproof.conformance.run.results import decision
 from tests.demands.declarations import list_commands
 from tests.demands.table import SameAs, collect_rows
-from tests.laws.declarations import list_excusing_modules, list_excusing_options, makes_excuse
+from tests.laws.declarations import list_excusing_options, list_excusing_sites, list_sites
 from tests.laws.laws import LawBroken, check_addition, check_excuse
 from tests.laws.table import Adding, Excusing
 
@@ -40,24 +40,25 @@ def test_each_excusing_option_and_key_has_a_row():
     assert collect_declared(EXCUSES) - {*list_commands()} == {*list_excusing_options()}
 
 
-def test_each_module_that_makes_an_excuse_has_a_row():
-    covered = {module for row in EXCUSES.values() if not isinstance(row, SameAs) for module in row.modules}
-    assert covered == {*list_excusing_modules()}
+def test_each_site_that_makes_an_excuse_has_a_row():
+    declared = [sites.split() for row in EXCUSES.values() if not isinstance(row, SameAs) for sites in row.sites]
+    assert {f"{module} {name}" for module, *names in declared for name in names} == {*list_excusing_sites()}
 
 
 @pytest.mark.parametrize(
-    ("source", "is_excusing"),
+    ("source", "sites"),
     [
-        ("FLAW = Excuse(", True),
-        ("account.excused.add(subject)", True),
-        ("finding._replace(excuse=hazard)", True),
-        ("finding._replace(excuse=None)", False),
-        ("from kubeproof.conformance.run.results.findings import accept\nreturn accept(finding, name)", True),
-        ("from kubeproof.conformance.run.results.findings import Finding\nlistener.accept()", False),
+        ("FLAW = Excuse()\nOTHERS = [\nExcuse(),\nExcuse(),\n]", ["FLAW", "OTHERS*2"]),
+        ("class Judge:\n def add(self): account.excused.add(subject)", ["add"]),
+        ("def add(): (account.excused if is_known else account.used).add(subject)", ["add"]),
+        ("def add(): finding._replace(excuse=hazard)", ["add"]),
+        ("def add(): finding._replace(excuse=None)", []),
+        ("from kubeproof.conformance.run.results.findings import accept\ndef add(): accept(finding, name)", ["add"]),
+        ("from kubeproof.conformance.run.results.findings import Finding\nlistener.accept()", []),
     ],
 )
-def test_a_new_excuse_is_found_in_its_source(source, is_excusing):
-    assert makes_excuse(source) == is_excusing
+def test_a_new_excuse_is_found_in_its_source(source, sites):
+    assert list_sites(source) == sites
 
 
 def test_another_spelling_leads_to_a_row():

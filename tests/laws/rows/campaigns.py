@@ -24,7 +24,7 @@ from tests.conformance.conform.known_flaws.near_misses_of_bugs import ADDITIONS 
 from tests.conformance.conform.known_flaws.record_known_bugs import make_plan
 from tests.conformance.conform.known_flaws.recording import Recording
 from tests.conformance.conform.known_flaws.test_known_bugs import BUGS
-from tests.conformance.conform.test_accepted_keys import IMAGE, LABEL, RULE, Unopposed
+from tests.conformance.conform.test_accepted_keys import IMAGE, LABEL, RULE, TWIN, Unopposed
 from tests.conformance.operators import test_design as copying
 from tests.conformance.operators.test_campaign import PLAN, Run, Scripted
 from tests.conformance.operators.test_leadership import LOCK
@@ -123,6 +123,7 @@ OF_COMPONENT = {
     "reject: the image": IMAGE,
     "kill-after: a label": LABEL,
     "kill-after: an earlier label": LABEL._replace(step=0),
+    "reject: a label of another pod": TWIN,
     "reject: another rule": LABEL._replace(property="replicas_are_reached"),
 }
 UNDER_REJECT = ["reject: a label", "reject: the image"]
@@ -234,20 +235,25 @@ def forbid_properties(case, bug):
 
 
 def list_excuses(component, family, bug):
-    # Generated plans have generated names. So only a known bug, by its cause, tells two equal symptoms of one step apart.
-    others = [TWIN_MISTAKES[0], "a wrong write"]
+    others = [*TWIN_MISTAKES, "a wrong write"]
     known = partial(plant_generated, component, family)
     unknown = partial(known, is_known=False)
-    flaws = ("declaration.py", "scene.py", "consequences.py", "hazards/conditions.py", "hazards/scripts.py")
-    modules = (*(f"conform/known_flaws/{name}" for name in flaws), "conform/generated/accounting.py")
+    sites = (
+        "conform/known_flaws/declaration.py: excuses",
+        "conform/known_flaws/scene.py: excuse_findings",
+        "conform/known_flaws/consequences.py: excuse_consequences",
+        "conform/known_flaws/hazards/conditions.py: declare",
+        "conform/known_flaws/hazards/scripts.py: _is_known_bug",
+        "conform/generated/accounting.py: account_for_tests",
+    )
     command = f"conform {component}"
     return {
         f"{command} --accepted: a plan": Excusing(
-            partial(plant_component, component), UNDER_REJECT, OF_COMPONENT, ACCEPTED, ("conform/keys.py",), draws=2
+            partial(plant_component, component), UNDER_REJECT, OF_COMPONENT, ACCEPTED, ("conform/keys.py: report",), draws=2
         ),
         f"{command} --accepted: generated plans": Excusing(unknown, [bug], others, ACCEPTED, draws=2),
         f"{command} --baseline: generated plans": Excusing(unknown, [bug], others, BASELINE, draws=2),
-        f"{command} --forbid": Excusing(known, [bug], TWIN_MISTAKES, Way(withhold=forbid_properties), modules, draws=2),
+        f"{command} --forbid": Excusing(known, [bug], TWIN_MISTAKES, Way(withhold=forbid_properties), sites, draws=2),
     }
 
 
@@ -256,27 +262,31 @@ def make_addition(plant, violated):
 
 
 EXCUSES = {
-    "plan accept": Excusing(plant_operator, [*OF_OPERATOR][:3], OF_OPERATOR, Way(accept_effects), ("operators/gaps.py",)),
+    "plan accept": Excusing(
+        plant_operator, [*OF_OPERATOR][:3], OF_OPERATOR, Way(accept_effects), ("operators/gaps.py: account_for_tests*2",)
+    ),
     "operator: hazards of client-go": Excusing(
         partial(plant_operator, harness=Elected),
         [*OF_LEADER][:1],
         [*OF_LEADER, *OF_OPERATOR],
         KNOWN_FLAW,
-        ("operators/leadership.py",),
+        ("operators/leadership.py: _make_hazard find_late_writes account_for_cuts",),
     ),
-    "operator: hazards of a design": Excusing(plant_copies, [*COPIES][:1], COPIES, KNOWN_FLAW, ("operators/design.py",), draws=1),
+    "operator: hazards of a design": Excusing(
+        plant_copies, [*COPIES][:1], COPIES, KNOWN_FLAW, ("operators/design.py: check",), draws=1
+    ),
     "operator --accept": SameAs("plan accept"),
     "plan hazards": Excusing(
         partial(plant_component, "controller-manager"),
         UNDER_REJECT,
-        [name for name in OF_COMPONENT if name not in UNDER_REJECT],
+        [name for name in OF_COMPONENT if not (name.startswith("reject") and OF_COMPONENT[name].property == RULE)],
         Way(expect_under_errors),
-        ("conform/campaign.py",),
+        ("conform/campaign.py: _accept_expected",),
     ),
     **list_excuses("controller-manager", "job", "backoff_hides_active_pods"),
     **list_excuses("scheduler", "spread", "spread_overlooks_termination"),
     "conform controller-manager --accepted: the corpus": Excusing(
-        plant_corpus, DIFFERENCES, DIFFERENCES, ACCEPTED, ("conform/corpus/result.py",)
+        plant_corpus, DIFFERENCES, DIFFERENCES, ACCEPTED, ("conform/corpus/result.py: __init__ _account_for_passes _report_keys",)
     ),
     "conform controller-manager --baseline: the corpus": Excusing(plant_corpus, DIFFERENCES, DIFFERENCES, BASELINE),
 }

@@ -72,14 +72,16 @@ def plant_losses(names):
 
 
 EXCUSES = {
-    "description accept": Excusing(tell_stories, OUTAGES, [*OUTAGES, "slow"], list_under("accept"), ("outages/result.py",)),
+    "description accept": Excusing(
+        tell_stories, OUTAGES, [*OUTAGES, "slow"], list_under("accept"), ("outages/result.py: check*3",)
+    ),
     "description ignore": Excusing(plant_unread, UNREAD, OUTAGES, list_under("ignore"), draws=2),
     "failover --forbid": Excusing(search(searches.SEARCH), ["two_leaders"], DEMANDS, HAZARD, draws=1),
     "explore --forbid: a failover": Excusing(
         search(f"{searches.EXPLORE} fault=pause"), ["two_leaders"], DEMANDS, HAZARD, draws=2
     ),
     "explore --forbid: a sweep": Excusing(
-        plant_losses, ["stranded_pod"], LOSSES, HAZARD, ("sweep/hazards.py", "sweep/search.py"), draws=0
+        plant_losses, ["stranded_pod"], LOSSES, HAZARD, ("sweep/hazards.py: make_hazard", "sweep/search.py: _strip"), draws=0
     ),
     "scenario forbid": SameAs("explore --forbid"),
 }

@@ -144,27 +144,33 @@ def place_locks(names, placement):
 
 
 EXCUSES = {
-    "check --accepted: histories of etcd": Excusing(plant_reads, READS, READS, ACCEPTED, ("check/check.py",), draws=8),
+    "check --accepted: histories of etcd": Excusing(
+        plant_reads, READS, READS, ACCEPTED, ("check/check.py: _settle_findings _is_accepted",), draws=8
+    ),
     "check: a deposed leader of etcd": Excusing(
         plant_around_pause,
         ["etcd#15247"],
         AROUND_A_PAUSE,
         KNOWN_FLAW,
-        ("systems/etcd/histories/deposed.py", "systems/etcd/histories/judge.py"),
+        ("systems/etcd/histories/deposed.py: list_excuses", "systems/etcd/histories/judge.py: _report_early_expiries"),
     ),
     "check --accepted: elections": Excusing(plant_terms, WRONG_TERMS[:2], WRONG_TERMS, ACCEPTED, draws=12),
     "check: hazards of elections": Excusing(
-        plant_terms, ["paused_leader"], WRONG_TERMS[::-1], KNOWN_FLAW, ("systems/election/trace/checking.py",)
+        plant_terms, ["paused_leader"], WRONG_TERMS[::-1], KNOWN_FLAW, ("systems/election/trace/checking.py: _excuse*2",)
     ),
     "check --accepted: recorded responses": Excusing(
-        plant_responses, WRONG_READS, WRONG_READS, ACCEPTED, ("systems/kubernetes/recorded_responses/apiserver/themes.py",)
+        plant_responses,
+        WRONG_READS,
+        WRONG_READS,
+        ACCEPTED,
+        ("systems/kubernetes/recorded_responses/apiserver/themes.py: _account_for_themes",),
     ),
     "check: an idle group of Raft": Excusing(
         lambda names: place_groups(names, "file"),
         ["idle"],
         ["only a read", "two leaders"],
         Way(_add_busy_group),
-        ("systems/raft/facts/judge.py",),
+        ("systems/raft/facts/judge.py: account_for_subject",),
     ),
 }
 ADDITIONS = {

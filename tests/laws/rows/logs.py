@@ -95,7 +95,11 @@ def place_formats(names, placement):
 
 EXCUSES = {
     "check --accepted: outages": Excusing(
-        place_logs, [*OUTAGES][:3], OUTAGES, ACCEPTED, ("systems/kubernetes/logs/incident/state/verdict.py",)
+        place_logs,
+        [*OUTAGES][:3],
+        OUTAGES,
+        ACCEPTED,
+        ("systems/kubernetes/logs/incident/state/verdict.py: account_for_state _try_accept",),
     ),
     "check --accepted: audit logs": Excusing(lambda names: move_pods(Logs(), names), PODS, PODS, ACCEPTED),
     "check: races of Kubernetes": Excusing(
@@ -103,18 +107,29 @@ EXCUSES = {
         ["quota_never_exceeded"],
         ["a further pod", *PODS],
         KNOWN_FLAW,
-        ("systems/kubernetes/logs/rules/hazards.py", "systems/kubernetes/logs/facts/findings.py"),
+        (
+            "systems/kubernetes/logs/rules/hazards.py: HAZARDS*4 TOLERATED*10 blame_webhooks match_hazards match_former_leader",
+            "systems/kubernetes/logs/facts/findings.py: add",
+        ),
     ),
     "check: races under --spec": Excusing(
         partial(plant_after_race, options="--spec all"),
         ["the specification admission forbids"],
         ["a further pod"],
         KNOWN_FLAW,
-        ("systems/kubernetes/logs/specifications/score.py",),
+        (
+            "systems/kubernetes/logs/specifications/score.py: build_result",
+            "systems/kubernetes/logs/specifications/tallies.py: _conclude",
+            "systems/kubernetes/logs/specifications/mappings/judge.py: _report",
+        ),
         draws=1,
     ),
     "check --forbid": Excusing(
-        plant_lags, ["none_while_paused"], LAGS, HAZARD, ("designs/checker/causes.py", "designs/checker/logs.py")
+        plant_lags,
+        ["none_while_paused"],
+        LAGS,
+        HAZARD,
+        ("designs/checker/causes.py: make_excuse", "designs/checker/logs.py: _apply_hazard"),
     ),
 }
 ADDITIONS = {

@@ -70,7 +70,12 @@ def place_pods(names, _):
 POOLS = ["web.yaml"], ["gated.yaml"], ["plain.yaml", "budgeted.yaml"], ["file", "folder", "arguments"]
 EXCUSES = {
     "kubeproof.toml accept": Excusing(
-        plant_project, BLOCKED, MISTAKES, Way(accept_workload), ("manifests/explanations/accounts.py",), draws=3
+        plant_project,
+        BLOCKED,
+        MISTAKES,
+        Way(accept_workload),
+        ("manifests/explanations/accounts.py: _excuse*2 _account_for_facts*2",),
+        draws=3,
     ),
     "verify --base": Excusing(plant_project, BLOCKED, MISTAKES, Way(inherit_from_commit), draws=2),
     "manifests --only-new": Excusing(plant_manifests, BLOCKED, MISTAKES, Way(inherit_from_file), draws=2),

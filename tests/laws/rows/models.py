@@ -102,7 +102,7 @@ def place_faults(names, _):
 
 def plant_simulated_bugs(names):
     bugs = " ".join(f"--bug {name}" for name in names if name != "release_only_own")
-    return Case(f"simulate cluster --nodes 2 --seed 20 --faults pause --json {bugs}")
+    return Case(f"simulate cluster --nodes 2 --seed 20 --faults pause --no-fenced --json {bugs}")
 
 
 QUORUMS = reference.DIRECTIVES | {"again.txt": reference.DIRECTIVES["right.txt"].replace("12", "14")}
@@ -124,9 +124,11 @@ EXPECTED = Exempt("A violation that a user's scenario expects still gives the ex
 EXCUSES = {
     "scenario expected": EXPECTED,
     "scenario distinct.expected": EXPECTED,
-    "explore --accepted": Excusing(plant_runs, [*RUNS][:2], [*RUNS][:3], ACCEPTED, ("scenarios/node_check.py",), draws=2),
+    "explore --accepted": Excusing(
+        plant_runs, [*RUNS][:2], [*RUNS][:3], ACCEPTED, ("scenarios/node_check.py: run _add_failures _make_excuse",), draws=2
+    ),
     "explore: known flaws of a library": Excusing(plant_runs, ["known_flaw"], RUNS, KNOWN_FLAW, draws=1),
-    "explore --forbid: a design": Excusing(plant_design, ["ttl_is_kept"], EDITS, HAZARD, draws=0),
+    "explore --forbid: a design": Excusing(plant_design, ["ttl_is_kept"], EDITS, HAZARD, draws=1),
     "kubeproof.toml designs.forbid": SameAs("explore --forbid"),
     "prove --forbid": Excusing(plant_claims, ["none_while_paused"], CLAIMS, HAZARD, draws=1),
     "simulate": Excusing(
@@ -134,7 +136,10 @@ EXCUSES = {
         ["release_only_own"],
         ["expiry_by_renew_time", "renewals_not_observed", "update_without_resource_version"],
         KNOWN_FLAW,
-        ("systems/kubernetes/simulation/fencing.py", "systems/kubernetes/simulation/checks.py"),
+        (
+            "systems/kubernetes/simulation/fencing.py: UNFENCED STALE_RELEASE",
+            "systems/kubernetes/simulation/checks.py: _explain_logged",
+        ),
         draws=0,
     ),
 }

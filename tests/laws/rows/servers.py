@@ -3,10 +3,10 @@
 import gzip
 import json
 from contextlib import chdir
-from dataclasses import replace
+from functools import partial
 from types import SimpleNamespace
 
-from kubeproof.conformance.conform.apiserver import campaign, hazards, load, reads
+from kubeproof.conformance.conform.apiserver import campaign, guarantees, hazards, load, reads
 from kubeproof.conformance.conform.cluster.survey import Survey, load_probes
 from kubeproof.conformance.conform.store import probe, progress
 from kubeproof.conformance.record.etcd import endpoint
@@ -87,27 +87,41 @@ def plant_api(server, names):
     return front(server, WITHOUT_WATCHES._replace(pattern=pattern), "--resource configmaps")
 
 
-def plant_old_etcd(server, names):
-    """Return a test to whose record a watch is added that an old etcd lets fail."""
-    case = plant_api(server, names)
+def fail_request(record, verb):
+    test_assessment.respond(record, test_assessment.Request(verb, test_assessment.ALL), 500, {}).require(verb)
 
-    def run_with_flaw(*arguments):
-        record = campaign.run_campaign(*arguments)
-        test_assessment.fail_watch(record, fits=True)
-        if "another error of a watch" in names:
-            test_assessment.fail_watch(record, fits=False)
+
+FAILED_REQUESTS = {
+    hazards.FAILS_WATCHES: partial(test_assessment.fail_watch, fits=True),
+    "another error of a watch": partial(test_assessment.fail_watch, fits=False),
+    "an error of a list": partial(fail_request, verb="list"),
+    "an error of a creation": partial(fail_request, verb="create"),
+}
+ERRORS = [*FAILED_REQUESTS][1:]
+KUBECONFIG = (
+    "{clusters: [{name: test, cluster: {server: 'http://127.0.0.1:1'}}], contexts: [{name: test, context: {cluster: test}}]}"
+)
+
+
+def plant_recorded_api(names):
+    """Return a test whose record is written without a server. Its etcd is so old that it lets a watch fail."""
+
+    def run_campaign(plan, *_):
+        record = test_assessment.record_patches(stale_at=30 if "a lost update" in names else None)
+        record.cluster = SimpleNamespace(etcd=SimpleNamespace(version="3.5.12"))
+        record.finished.update(plan.list_phases())
+        for name in names:
+            if name in FAILED_REQUESTS:
+                FAILED_REQUESTS[name](record)
         return record
 
-    def excuse(finding, record):
-        return hazards.excuse_old_etcd(finding, replace(record, cluster=SimpleNamespace(etcd=SimpleNamespace(version="3.5.12"))))
-
-    def prepare(folder, servers):
-        case.prepare(folder, servers)
+    def prepare(_, servers):
         patch = open_patch(servers)
-        patch.setattr("kubeproof.conformance.conform.apiserver.result.run_campaign", run_with_flaw)
-        patch.setattr("kubeproof.conformance.conform.apiserver.guarantees.excuse_old_etcd", excuse)
+        patch.setattr("kubeproof.conformance.conform.apiserver.result.run_campaign", run_campaign)
+        # The record has nothing to compare for most others.
+        patch.setattr(guarantees, "OF_API_SERVERS", [row for row in guarantees.OF_API_SERVERS if row.id == "cas_no_lost_update"])
 
-    return case._replace(prepare=prepare)
+    return Case("conform apiserver --kubeconfig config --context test --seed 1", files={"config": KUBECONFIG}, prepare=prepare)
 
 
 def place_resources(server, names, _):
@@ -185,31 +199,40 @@ EXCUSES = {
         ["counts"],
         PROXIES,
         ACCEPTED,
-        ("conform/store/campaign.py", "conform/store/result.py"),
+        ("conform/store/campaign.py: _add_check _add", "conform/store/result.py: _combine"),
         draws=2,
         serve=serve_store,
     ),
     "conform store: an older release": Excusing(
-        plant_store, ["progress_requested"], PROXIES, OLDER_RELEASE, ("conform/store/progress.py",), draws=2, serve=serve_store
+        plant_store,
+        ["progress_requested"],
+        PROXIES,
+        OLDER_RELEASE,
+        ("conform/store/progress.py: EXCUSES",),
+        draws=2,
+        serve=serve_store,
     ),
     "conform apiserver --accepted": Excusing(
-        plant_api, ["dry runs"], IGNORED, ACCEPTED, ("conform/apiserver/guarantees.py",), draws=0, serve=serve_api
+        plant_recorded_api, ERRORS, [*ERRORS, "a lost update"], ACCEPTED, ("conform/apiserver/guarantees.py: make_account",)
     ),
+    "conform apiserver --accepted: a server": Excusing(plant_api, ["dry runs"], IGNORED, ACCEPTED, draws=0, serve=serve_api),
     "conform apiserver --forbid": Excusing(
-        plant_old_etcd,
+        plant_recorded_api,
         [hazards.FAILS_WATCHES],
-        ["another error of a watch", *IGNORED],
+        [*ERRORS, "a lost update"],
         HAZARD,
-        ("conform/apiserver/hazards.py",),
-        draws=0,
-        serve=serve_api,
+        ("conform/apiserver/hazards.py: OF_ETCD*2 excuse_old_etcd",),
     ),
     "conform cluster --accepted": Excusing(
         plant_cluster,
         REPLACEMENTS,
         REPLACEMENTS,
         ACCEPTED,
-        tuple(f"conform/cluster/{name}.py" for name in ("campaign", "result", "subjects")),
+        (
+            "conform/cluster/campaign.py: _keep",
+            "conform/cluster/result.py: check_cluster*2",
+            "conform/cluster/subjects.py: account_for_plans*2 account_for_components",
+        ),
         draws=1,
     ),
     "check: known flaws in a Run of conform cluster": Excusing(
@@ -217,10 +240,12 @@ EXCUSES = {
         ["owners_wait_for_dependents"],
         ["a second slice"],
         KNOWN_FLAW,
-        ("conform/cluster/checker/checking.py",),
+        ("conform/cluster/checker/checking.py: check_trace",),
         draws=1,
     ),
-    "conform elector --accepted": Excusing(plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py",), draws=1),
+    "conform elector --accepted": Excusing(
+        plant_elector, ELECTORS, ELECTORS, ACCEPTED, ("conform/elector/result.py: _omit_accepted _account_for_tests",), draws=1
+    ),
     "conform elector --forbid": Excusing(plant_elector, ["deleted_lock", "paused_leader"], ELECTORS, HAZARD, draws=1),
 }
 ADDITIONS = {
