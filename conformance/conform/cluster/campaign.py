@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.cluster.api import KINDS
 from kubeproof.conformance.conform.cluster.environment import Environment
 from kubeproof.conformance.conform.cluster.failovers import Failover
 from kubeproof.conformance.conform.cluster.generating import choose_plans, draw_case, list_families
-from kubeproof.conformance.conform.cluster.keys import make_wide_key
+from kubeproof.conformance.conform.cluster.keys import keep_key, make_wide_key
 from kubeproof.conformance.conform.cluster.learning import learn_environment
 from kubeproof.conformance.conform.cluster.plans import CONTROLLERS, Case, load_cases, needs_own_nodes
 from kubeproof.conformance.conform.cluster.player import Pace, Played, play
@@ -277,10 +277,16 @@ class Campaign:
 
     def _shrink(self, key: str) -> dict[str, Played]:
         example = self.examples[key]
-        smaller = shrink_case(example, key, partial(self._play, pace=Pace(QUICK_S, self._confirmed, example.is_fenced)))
+
+        def replay(case: Case, pace: Pace) -> Played:
+            played = self._play(case, pace)
+            played.account.findings = [keep_key(finding, example.differences[key]) for finding in played.account.findings]
+            return played
+
+        smaller = shrink_case(example, key, partial(replay, pace=Pace(QUICK_S, self._confirmed, example.is_fenced)))
         if smaller is None:
             return {}
-        played = self._play(smaller, Pace(self._choose_careful_s(example), self._confirmed - {key}, example.is_fenced))
+        played = replay(smaller, Pace(self._choose_careful_s(example), self._confirmed - {key}, example.is_fenced))
         return {key: played} if key in played.differences else {}
 
     def _list_failovers(self) -> Iterator[Callable[[], Played | None]]:

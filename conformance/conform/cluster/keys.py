@@ -1,4 +1,4 @@
-"""Ties the differences of a whole cluster to their objects and plans, so that `--accepted` covers none that has passed."""
+"""Ties the differences of a whole cluster to their objects, rests and plans, so that `--accepted` covers none that has passed."""
 
 import re
 from functools import partial
@@ -10,8 +10,9 @@ from kubeproof.conformance.run.results.findings import AnyFinding
 from kubeproof.conformance.run.settings.acceptance import make_key
 
 NARROW_KEYS = "narrow_keys"
-"""The option in the header of a saved Run which says that the keys for it name objects and plans. Earlier versions lack it."""
+"""The option in the header of a saved Run which says that the keys for it name their plans. Earlier versions lack it."""
 _SANDBOX = re.compile(rf"{PREFIX.pattern}-\d+(-|$)")
+_REST = re.compile(r" before rest \d+")
 
 
 def name_plan(plan: str) -> str:
@@ -20,10 +21,18 @@ def name_plan(plan: str) -> str:
 
 
 def tie_to_plan(finding: AnyFinding, plan: str) -> AnyFinding:
-    """Return a finding whose key names its object and its plan."""
-    return finding._replace(variant=f"{name_object(finding, partial(_SANDBOX.sub, ''))} {name_plan(plan)}")
+    """Return a finding whose key names its object, its rest and its plan. Without an object, a Run has no rest for it."""
+    about = name_object(finding, partial(_SANDBOX.sub, ""))
+    rest = f" before rest {finding.step}" if about and finding.step else ""
+    return finding._replace(variant=f"{about}{rest} {name_plan(plan)}")
+
+
+def keep_key(finding: AnyFinding, original: AnyFinding) -> AnyFinding:
+    """Return a finding of a shrunk plan with the key of the `original`, if it is the same one before another rest."""
+    is_same = _REST.sub("", make_key(finding)) == _REST.sub("", make_key(original))
+    return finding._replace(variant=original.variant) if is_same else finding
 
 
 def make_wide_key(finding: AnyFinding) -> str:
-    """Return the key that the same difference has on all objects and in all plans."""
+    """Return the key that the same difference has anywhere."""
     return make_key(finding._replace(variant=""))

@@ -4,10 +4,11 @@ import pytest
 
 from kubeproof.conformance.conform.cluster.campaign import Agenda
 from kubeproof.conformance.conform.cluster.comparison.differences import combine_mismatches
-from kubeproof.conformance.conform.cluster.keys import tie_to_plan
+from kubeproof.conformance.conform.cluster.keys import keep_key, tie_to_plan
 from kubeproof.conformance.conform.cluster.plans import load_cases
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.subjects import account_for_components, account_for_plans
+from kubeproof.conformance.operators.harness.record import Key
 from kubeproof.conformance.operators.properties import STEPS_ACCEPTED
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.features import Feature, Support
@@ -71,3 +72,16 @@ def test_the_comparison_of_an_object_goes_on_if_its_first_difference_may_be_acce
     assert (combine_mismatches([]), list_mismatches(combine_mismatches(mismatches))) == (True, mismatches[:1])
     with accept_keys(()):
         assert list_mismatches(combine_mismatches(mismatches)) == mismatches
+
+
+def test_a_key_names_the_object_and_the_rest_of_its_plan_and_outlasts_shrinking():
+    def tie(name, rest):
+        return tie_to_plan(Finding(RULE, "it differs", objects=(Key("nodes", "", name),), step=rest), TAINTS.name)
+
+    original = tie("kubeproof-0a1b2c-3-node-1", 2)
+    again = tie("kubeproof-ffffff-12-node-1", 2)
+    earlier = tie("kubeproof-0a1b2c-4-node-1", 1)
+    other = tie("kubeproof-0a1b2c-3-node-2", 2)
+    key = f"{RULE}: nodes of node-1 before rest 2 in the plan taints"
+    assert [make_key(finding) == key for finding in (original, again, earlier, other)] == [True, True, False, False]
+    assert [make_key(keep_key(finding, original)) == key for finding in (earlier, other)] == [True, False]

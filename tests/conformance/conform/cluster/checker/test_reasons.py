@@ -423,7 +423,7 @@ def test_a_saved_run_ties_a_key_to_its_plan(tmp_path):
     assert kubeproof.check(save_run(tmp_path / "run.ndjson", first=lines, second=lines), accepted=accepted).verdict == "violated"
     other = json.loads(json.dumps(lines).replace('"web', '"shop'))
     assert kubeproof.check(save_run(tmp_path / "other.ndjson", first=other), accepted=accepted).verdict == "violated"
-    accepted.write_text(re.sub(r' of \S+ in the plan first"', '"', accepted.read_text()))
+    accepted.write_text(re.sub(r' of \S+ before rest \d+ in the plan first"', '"', accepted.read_text()))
     assert kubeproof.check(run, accepted=accepted).verdict == "violated"
     assert kubeproof.check(save_run(run, first=lines), accepted=accepted).verdict == "holds"
     run.write_text(run.read_text().replace('"version": 1,', '"version": 1, "options": {"narrow_keys": true},', 1))
