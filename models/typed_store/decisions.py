@@ -305,8 +305,6 @@ class Hazard(NamedTuple):
     def describe_limits(self) -> str:
         """Return why a run that has only other faults fails."""
         named = " or ".join(f'"{each}"' for each in sorted(self.when))
-        if self.decisions:
-            named += f" in {' or '.join(self.decisions)}"
         return f"it is declared as a hazard only `when` a run has the fault {named}, which does not explain this one"
 
 

@@ -16,13 +16,27 @@ from kubeproof.models.typed_store.terms import Attribute, walk
 def is_hazard(design: Design, violation: Violation, faults: Iterable[str]) -> bool:
     """Return whether the design declares a violation for the classes of the `faults` that have preceded it."""
     hazard = design.hazards.get(violation.property)
-    if hazard is None:
-        return False
-    named = {*hazard.when.intersection(faults)}
+    named = {*hazard.when.intersection(faults)} if hazard else set()
     # Only a goal can be missed through a stale cache without a write on outdated knowledge.
-    if not (violation.stale_write and violation.stale_write.is_blamed_by(hazard)) and violation.property not in design.goals:
+    if violation.stale_write is None and violation.property not in design.goals:
         named.discard(FaultClass.STALE_CACHE)
     return bool(named)
+
+
+def describe_other_cause(design: Design, declared: Property, write: StaleWrite | None, earlier: Iterable[Violation]) -> str:
+    """Return why the hazard of a property does not cover a stale write. One without `decisions` stands for the first of a run."""
+    hazard = design.hazards.get(declared.name)
+    if hazard is None or write is None or declared.name in design.goals:
+        return ""
+    blamed = hazard.decisions or [_name_decision(each.stale_write) for each in earlier if each.stale_write]
+    if not blamed or _name_decision(write) in blamed:
+        return ""
+    return f"its hazard covers the stale cache of {' or '.join(blamed)}, and has no `decisions` with {_name_decision(write)}"
+
+
+def _name_decision(write: StaleWrite) -> str:
+    """The number of a write may follow the name."""
+    return write.decision.partition(" ")[0]
 
 
 def make_excuse(hazard: str, cause: str) -> Excuse[object]:

@@ -164,11 +164,10 @@ def _apply_hazard(
     """Return a finding with what the design declares about its property, if the run has the fault that this takes."""
     if hazard is None:
         return finding
-    is_of_other = violation.stale_write and not violation.stale_write.is_blamed_by(hazard)
-    if is_of_other or FaultClass.STALE_CACHE not in hazard.when:  # A log shows no other fault as the cause of a write.
+    if FaultClass.STALE_CACHE not in hazard.when:  # A log shows no other fault as the cause of a write.
         return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {hazard.describe_limits()}")
     if violation.stale_write is None:
-        reason = f"it is declared as a hazard, but no lagging cache or late request of up to {lag_max_s:g} s explains this"
+        reason = f"it is declared as a hazard, but no lagging cache or late request of up to {lag_max_s:g} s excuses this"
         return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {reason}")
     cause = f"{hazard.cause.removesuffix('.')}; here, the lag is at least {_format_lag(violation.stale_write)}"
     excuse = None if finding.property in forbidden else make_excuse(finding.property, cause)

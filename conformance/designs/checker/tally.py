@@ -7,7 +7,6 @@ from typing import NamedTuple
 
 from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.validation.explanation.rejection import FOLLOWS
-from kubeproof.models.typed_store.decisions import Hazard
 
 
 class Remark(NamedTuple):
@@ -26,10 +25,6 @@ class StaleWrite(NamedTuple):
     """The position in the `Past` of the version since which no decision explains it."""
     lag: float
     """For how long at least they had been outdated: seconds in a log, and a number of writes in a test."""
-
-    def is_blamed_by(self, hazard: Hazard) -> bool:
-        """Return whether a hazard can cover its decision, whose name may be followed by the number of a write."""
-        return not hazard.decisions or self.decision.partition(" ")[0] in hazard.decisions
 
 
 class Violation(NamedTuple):
