@@ -56,7 +56,7 @@ from kubeproof.conformance.manifests.reading.accepted import (
     record_application,
 )
 from kubeproof.conformance.manifests.reading.helm_upgrades import find_looked_up_sizes, find_undefined_kinds, look_up_deployed
-from kubeproof.conformance.manifests.reading.hidden_values import read_discreetly
+from kubeproof.conformance.manifests.reading.hidden_values import add_computed, read_discreetly
 from kubeproof.conformance.manifests.reading.left_out import (
     describe,
     is_accepted,
@@ -350,6 +350,10 @@ def _prepare_joint(check: _Check, joint: Joint, limits: Limits) -> list[Prepared
     not_modelled = (*unseen, *explain_unapplied(joint.invariants, inputs.assessment))
     inputs = replace(inputs, risks=(), lost=(), notes=(), forbidden=(), not_modelled=not_modelled)
     inputs = note_apart(inputs, joint.new, (), check.other_entries)
+    try:
+        inputs = add_computed(inputs, check.applications, limits)
+    except LimitReached as limit:
+        return [_report_limit(joint.new.name, limit, started)]
     return [
         Search(partial(_search, check, joint.new.name, joint.new, joint.old, inputs, has_only_invariants=True), check.explorer)
     ]
@@ -388,10 +392,10 @@ def _prepare_application(
         ):
             return [*results]
         if base and (assessed := base.assessed.get(application.name)) and assessed.assessment.has_new_findings:
-            return [check.report_assessed(subject, assessed)]
+            return [check.report_assessed(subject, add_computed(assessed, [application], limits))]
         if own and isinstance(error, NoWorkload) and not old:
             inputs = decode_rendered(render_application(application, settings, limits).application, settings, own)
-            inputs = inputs.assess(own, own, (), knows_deployed=check.knows_deployed)
+            inputs = add_computed(inputs, [application], limits).assess(own, own, (), knows_deployed=check.knows_deployed)
             if inputs.assessment.findings or (inputs.assessment.evaluated and not isinstance(error, OnlyPolicies)):
                 return [check.report_assessed(subject, check.note_apart(inputs, application))]
         raise error if isinstance(error, NoWorkload) else NoWorkload(*error.args) from None

@@ -4,6 +4,7 @@ import json
 import shutil
 from hashlib import sha256
 from pathlib import Path
+from zlib import adler32
 
 import pytest
 
@@ -164,3 +165,17 @@ def test_the_values_of_a_table_are_hidden():
     value = {"metadata": {"annotations": {"a": f"{PREFIX} and {PIN}"}}}
     values = SetValues(read_assignments({"items": [{"a": PREFIX}, PIN]}, []), [value])
     assert not find_markers(json.dumps(values.replace(value, ())))
+
+
+@needs_helm
+@pytest.mark.long
+def test_an_invariant_of_two_charts_shows_no_computed_value():
+    template = "apiVersion: v1\nkind: Service\nmetadata: {name: {{ .Chart.Name }}, labels: {a: x{{ adler32sum .Values.key }} }}\n"
+    for name in "one", "two":
+        chart = f"apiVersion: v2\nname: {name}\nversion: 0.1.0\n"
+        write({f"all/{name}/Chart.yaml": chart, f"all/{name}/templates/a.yaml": template + "spec: {ports: [{port: 80}]}\n"})
+    write({"all/helmfile.yaml": "releases: [{name: one, chart: ./one}, {name: two, chart: ./two}]\n"})
+    invariant = "few=objects('services').filter(each, has(each.metadata.labels.a)).size() < 2"
+    done = run([*f"manifests all --set key={PREFIX} --out out --jobs 1 --always".split(), invariant])
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert f"x{adler32(PREFIX.encode())}" not in done.stdout + replay_all()

@@ -32,7 +32,7 @@ COMPUTED_MIN = 4
 
 def read_discreetly(read: Callable[[], Inputs], applications: Iterable[Application], limits: Limits) -> Inputs:
     """Return what `read` does for some applications. Neither its risks nor its InvalidInput quote a value of `--set`."""
-    hider = _Hider([(each, chart) for each in applications for chart in each.list_charts() if chart.assignments], limits)
+    hider = _Hider(applications, limits)
     if not hider.charts:
         return read()
     try:
@@ -46,11 +46,16 @@ def read_discreetly(read: Callable[[], Inputs], applications: Iterable[Applicati
     return replace(inputs, risks=tuple(risks), computed=hider.find_computed())
 
 
+def add_computed(inputs: Inputs, applications: Iterable[Application], limits: Limits) -> Inputs:
+    """Return inputs that were decoded otherwise with the words that their charts have computed. Raises LimitReached."""
+    return replace(inputs, computed=_Hider(applications, limits).find_computed())
+
+
 class _Hider:
     """Renders the charts with masks at most once."""
 
-    def __init__(self, charts: list[tuple[Application, Chart]], limits: Limits) -> None:
-        self.charts = charts
+    def __init__(self, applications: Iterable[Application], limits: Limits) -> None:
+        self.charts = [(each, chart) for each in applications for chart in each.list_charts() if chart.assignments]
         self._limits = limits
 
     def hide(self, message: str) -> str:
