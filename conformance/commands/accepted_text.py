@@ -40,7 +40,7 @@ def update_text(text: str, added: Mapping[str, str], removed: Collection[str], l
 
 def read_removed(text: str) -> dict[str, str]:
     """Return the reasons that `update_text` has left as comments."""
-    removed = {}
+    removed: dict[str, object] = {}
     for line in text.split("\n"):
         if line.lstrip().startswith(REMOVED):
             with suppress(ValueError, RecursionError):  # The user may edit a comment in any way.
