@@ -219,7 +219,7 @@ def _check_within_folder(paths: Sequence[str], limits: Limits) -> Result:
     if isinstance(row, Format):
         open_ = partial(_open_trace, row, path, first, blocks, limits)
     elif row.merge and len(paths) > 1:
-        open_ = partial(row.merge, [Recording(each, _recognise(each, None, limits)[2]) for each in paths], limits)
+        open_ = partial(row.merge, [Recording(each, read_later(each, limits)) for each in paths], limits)
     else:
         open_ = partial(row.judge, path, blocks, limits)
     with UnreadKeys().collect(), SkippedLines().collect():
@@ -646,6 +646,11 @@ def recognise_merged(path: str, format_: str | None, limits: Limits, chunks: Ite
         if isinstance(row, WholeFormat) and row.merges_folders and format_ in (None, row.name):
             return row, b"", iter(())
     raise InvalidInput(path, None, f"expected a file of the format {format_}, got a folder")
+
+
+def read_later(path: str, limits: Limits) -> Iterator[bytes]:
+    """Open a file only when it is read, since there may be more than a process can keep open."""
+    yield from recognise_merged(path, None, limits)[2]
 
 
 def _recognise(path: str, format_: str | None, limits: Limits, chunks: Iterator[bytes] | None = None) -> Recognised:

@@ -14,7 +14,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from kubeproof.conformance.catalogue import load_formats
-from kubeproof.conformance.check.check import find_history_format, recognise_merged
+from kubeproof.conformance.check.check import find_history_format, read_later, recognise_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.format import Link, Recording, Relate, WholeFormat
 from kubeproof.conformance.run.reading.ndjson import is_regular_file, read_chunks
@@ -97,13 +97,8 @@ def _sort_by_format(paths: Sequence[str], positions: Iterable[int], limits: Limi
         with suppress(InvalidInput):
             row, _, _ = recognise_merged(path, None, Limits())
             if row.relate and not find_history_format(path, Limits()):
-                found[row.relate][position] = Recording(path, _read_later(path, limits))
+                found[row.relate][position] = Recording(path, read_later(path, limits))
     return found
-
-
-def _read_later(path: str, limits: Limits) -> Iterator[bytes]:
-    """Open a file only when it is read, since a command line may name more than a process can keep open."""
-    yield from recognise_merged(path, None, limits)[2]
 
 
 def _link(relate: Relate, recordings: dict[int, Recording], limits: Limits) -> list[Link]:

@@ -10,7 +10,7 @@ from kubeproof.conformance.commands.check.writes import format_write_diff, index
 from kubeproof.conformance.report.diagnosis import Fix, Note, Problem
 from kubeproof.conformance.report.headings import Heading
 from kubeproof.conformance.report.problems import make_fixes
-from kubeproof.conformance.run.results.demands import DemandKind
+from kubeproof.conformance.run.results.demands import DemandKind, make_gaps
 from kubeproof.conformance.run.results.details.check import CheckDetails
 from kubeproof.conformance.run.results.details.evidence import Place, PropertyViolation
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
@@ -116,7 +116,7 @@ def describe_gap(gap: Gap, result: Result, limit_fixes: tuple[Fix, ...]) -> Prob
     if gap.properties and len(gap.doubts) == 1:  # The checker knows why these properties are open, and what would help.
         [doubt] = gap.doubts
         return structs.replace(problem, sentence=doubt.sentence, why=doubt.why, fixes=make_fixes(*doubt.fixes))
-    says_what_to_do = any(gap == demand.make_gap() for demand in result.unmet if demand.kind is not DemandKind.PROPERTY)
+    says_what_to_do = gap in make_gaps([demand for demand in result.unmet if demand.kind is not DemandKind.PROPERTY])
     if gap.kind is not GapKind.UNCHECKED or says_what_to_do:
         return problem
     reasons = [*dict.fromkeys(list_unchecked(result).values())]

@@ -5,11 +5,16 @@ known as one once `read_chunks` has raised SeveralFiles for it.
 """
 
 import os
+import re
+from collections import deque
 from fnmatch import fnmatchcase
 from pathlib import Path
 
 from kubeproof.conformance.run.disk.outputs import is_by_product
 from kubeproof.conformance.run.reading.archives import get_archive
+
+_OF_TOOLS = re.compile(r"\.(git|hg|svn|jj|venv|tox|nox|terraform|hypothesis|\w*cache|Trash.*|\..+)|lost\+found")
+"""The subfolders that belong to a tool or to the file system. In a volume of a pod, `..data` repeats the files beside it."""
 
 
 def is_folder(path: Path) -> bool:
@@ -20,19 +25,31 @@ def is_folder(path: Path) -> bool:
 
 
 def list_files(folder: Path) -> list[Path]:
-    """Return the regular files of a folder and of all its subfolders, sorted, without those that kubeproof has left there."""
+    """Return the regular files of a folder and of its subfolders, sorted, without what kubeproof or a tool has left there.
+
+    A subfolder that cannot be listed stands for its files, so that the reader reports it.
+    """
     if archive := get_archive(folder):
-        return sorted(Path(path) for path in archive.files if path.is_relative_to(folder))
+        members = (Path(path) for path in archive.files if path.is_relative_to(folder))
+        return sorted(path for path in members if not any(map(_OF_TOOLS.fullmatch, path.relative_to(folder).parts[:-1])))
     paths = []
-    for parent, inner, names in os.walk(folder):
-        inner[:] = [name for name in inner if not is_by_product(Path(parent, name))]
-        paths += [Path(parent, name) for name in names]
-    return sorted(path for path in paths if os.path.isfile(path) and not is_by_product(path))
-
-
-def list_visible_files(folder: Path) -> list[Path]:
-    """Return the files of `list_files` that are in no hidden subfolder."""
-    return [path for path in list_files(folder) if not any(name.startswith(".") for name in path.relative_to(folder).parts[:-1])]
+    visited = {*folder.resolve().parents}  # A link that leads upwards would add whatever is beside the folder.
+    waiting = deque([folder])
+    while waiting:
+        parent = waiting.popleft()
+        if (real := parent.resolve()) in visited or real.parts[1:2] in (("proc",), ("sys",)):  # A read there may never end.
+            continue
+        visited.add(real)
+        if not os.access(parent, os.R_OK | os.X_OK):
+            paths.append(parent)
+            continue
+        for path in sorted(parent.glob("*")):
+            if os.path.isfile(path) and not is_by_product(path):
+                paths.append(path)
+            elif os.path.isdir(path) and not _OF_TOOLS.fullmatch(path.name) and not is_by_product(path):
+                # Links come last, so that a folder keeps its own name.
+                (waiting.append if path.is_symlink() else waiting.appendleft)(path)
+    return sorted(paths)
 
 
 def find_paths(folder: Path, pattern: str) -> list[Path]:

@@ -6,7 +6,7 @@ does not load them all.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -14,7 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.process.collector import pause_collector
 from kubeproof.conformance.run.reading.event_lines import extract_whole_events, find_wrapped_event
 from kubeproof.conformance.run.reading.folders import find_paths
-from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, WholeFormat
+from kubeproof.conformance.run.reading.format import CheckedTrace, FolderFormat, Recording, WholeFormat
 from kubeproof.conformance.run.reading.signatures import Signature
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.run.run import make_run_format
@@ -67,10 +67,14 @@ _ENDPOINT = re.compile(rb'[\s\[{]*"Endpoint"\s*:|\[\{.{0,200}"(Status|HashKV)": 
 _TABLE = re.compile(rb"\|\s+ENDPOINT\s+\|")
 
 
-def _check_members(path: str, blocks: Iterator[bytes], _limits: Limits) -> CheckedTrace:
+def _merge_members(recordings: Sequence[Recording], _limits: Limits) -> CheckedTrace:
     from kubeproof.conformance.systems.etcd.members import compare_members
 
-    return compare_members(path, blocks)
+    return compare_members(recordings)
+
+
+def _check_members(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTrace:
+    return _merge_members([Recording(path, blocks)], limits)
 
 
 def _reject_table(path: str, _blocks: Iterator[bytes], _limits: Limits) -> CheckedTrace:
@@ -101,7 +105,9 @@ FORMATS = (
         '"ClientId" (a part of a report, which is a folder)',
         marks=(b'{"ClientId":',),
     ),
-    _make_etcdctl_format(lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)'),
+    _make_etcdctl_format(
+        lambda line: bool(_ENDPOINT.match(line)), _check_members, '"Endpoint" (etcdctl endpoint -w json)', merge=_merge_members
+    ),
     _make_etcdctl_format(lambda line: bool(_TABLE.match(line)), _reject_table, '"Endpoint" (etcdctl endpoint -w json)'),
     _make_etcdctl_format(_is_response, _check_responses, '"cluster_id" (output of etcdctl -w json)'),
     make_run_format("etcd", _check_run),

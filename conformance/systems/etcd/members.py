@@ -8,14 +8,15 @@ point can be compared (etcd#19701). A member that has diverged may never be, so 
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from itertools import chain, starmap
 from typing import Any, NamedTuple
 
 import msgspec
 from msgspec import Struct, field
 
 from kubeproof.conformance.run.reading.event_lines import skip_line
-from kubeproof.conformance.run.reading.format import CheckedTrace, TraceFinding
+from kubeproof.conformance.run.reading.format import CheckedTrace, Recording, TraceFinding
 from kubeproof.conformance.run.reading.key_scanner import KeyScanner, Schema
 from kubeproof.conformance.run.reading.ndjson import explain_validation_error
 from kubeproof.conformance.run.reading.signatures import Signature
@@ -79,16 +80,16 @@ class _Observation(NamedTuple):
     sample: int = 0
 
 
-def compare_members(path: str, blocks: Iterator[bytes]) -> CheckedTrace:
-    """Compare the members of each cluster. Raises InvalidInput."""
-    text = b"".join(blocks).decode(errors="replace")
-    observations = [*_read_observations(path, text)]
+def compare_members(recordings: Sequence[Recording]) -> CheckedTrace:
+    """Compare the members of each cluster, as if all samples were in one file. Raises InvalidInput."""
+    texts = {path: b"".join(blocks).decode(errors="replace") for path, blocks in recordings}
+    observations = [*_read_observations(texts)]
     has_several_clusters = len({observation.cluster for observation in observations}) > 1
     subjects = {each: _demand_comparison(each, names_cluster=has_several_clusters) for each in observations}
     groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
     for observation in observations:
         groups[observation.promise, observation.cluster, observation.point, observation.sample].append(observation)
-    account = Account(demands=[*subjects.values(), *_demand_responses(text, observations)])
+    account = Account(demands=[*subjects.values(), *_demand_responses("\n".join(texts.values()), observations)])
     uncompared = dict.fromkeys((observation.promise, observation.member) for observation in observations)
     for first, *others in groups.values():
         if any(observation.member != first.member for observation in others):
@@ -131,10 +132,10 @@ def _describe_divergence(group: list[_Observation]) -> TraceFinding:
     return Finding(odd.promise, reason, objects=(odd.member,), evidence=[observation.evidence for observation in ordered])
 
 
-def _read_observations(path: str, text: str) -> Iterator[_Observation]:
+def _read_observations(texts: Mapping[str, str]) -> Iterator[_Observation]:
     names: dict[Hashable, str] = {}
     hashed: Counter[str] = Counter()
-    for line, item in _parse_items(path, text):
+    for path, line, item in chain.from_iterable(starmap(_parse_items, texts.items())):
         response = item.status or item.hash
         if response is None:
             raise InvalidInput(path, line, "expected Status or HashKV with each Endpoint, got neither")
@@ -160,8 +161,8 @@ def _read_observations(path: str, text: str) -> Iterator[_Observation]:
         yield _Observation(guarantee, header.cluster_id, item.endpoint, member, point, value, evidence, sample)
 
 
-def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
-    """Yield the items of all JSON arrays and objects, each with the line on which its value starts."""
+def _parse_items(path: str, text: str) -> Iterator[tuple[str, int, _Item]]:
+    """Yield the items of all JSON arrays and objects, each with its file and the line on which its value starts."""
     decode = json.JSONDecoder().raw_decode
     at = 0
     line = 1
@@ -176,7 +177,7 @@ def _parse_items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
             items: list[Any] = value if isinstance(value, list) else [value]
             KeyScanner(_SCHEMA).scan_records(path, [(line, item) for item in items])
             for item in items:
-                yield line, msgspec.convert(item, _Item, strict=False)
+                yield path, line, msgspec.convert(item, _Item, strict=False)
         except json.JSONDecodeError as error:
             # The decoder notices a truncated line only at the start of the next.
             last_read = text[: error.pos].rstrip().count("\n") + 1

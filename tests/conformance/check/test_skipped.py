@@ -1,6 +1,8 @@
 """The result for a folder names what was not checked, and no file of another format fails unnoticed."""
 
+import gzip
 import json
+import os
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -41,7 +43,7 @@ DUMPS = {
     "etcd_info/endpoint_status.json": APART,
     "members.json": '{"header":{"cluster_id":1,"member_id":2,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
     "new-members.json": '{"header":{"cluster_id":1,"member_id":2,"revision":5,"raft_term":2},"members":[{"ID":2,"name":"a"}]}\n',
-    "etcd_info/cut.json": CUT_OUTPUT,
+    "etcd_info/endpoint_status_later.json": json.dumps([status(1, 12, 6)]),
     "table.txt": "| ENDPOINT | ID |\n",
     "cloud.json": '{\n "ClientId": "a",\n "Endpoint": "b"\n}\n',
     "runtime.json": '{\n "Endpoint": "b"\n}\n',
@@ -65,7 +67,7 @@ def checked(folder: Path, files: Mapping[str, str | bytes], verdict: Verdict = V
         ({"pods.json": WATCH, "cp-1/scheduler.log": ELECTOR}, []),
         ({"pods.json": WATCH, "notes.txt": "nothing\n", "empty.log": ""}, ["empty.log", "notes.txt"]),
         ({"cp-1/pods.json": WATCH, "cp-1/db": "\0\1", "jepsen/a/b/history.edn": HISTORY}, ["cp-1/db"]),
-        ({"pods.json": WATCH, ".old/pods.json": WATCH}, [".old/"]),
+        ({".old/pods.json": WATCH, ".git/lock.edn": TWO_HOLDERS, ".venv/lock.edn": TWO_HOLDERS}, [".git/", ".venv/"]),
         ({"history.edn": HISTORY, "pods.json": WATCH}, []),
         ({"lock/1/history.edn": HISTORY, "lock/2/notes.txt": "nothing\n"}, ["lock/2/"]),
     ],
@@ -83,6 +85,12 @@ def test_what_is_not_recognised_is_named(tmp_path: Path, files: dict[str, str], 
         ({"a/b/lock.edn": TWO_HOLDERS}, "a/b/lock.edn"),
         ({"cut.edn": TWO_HOLDERS[:-9]}, "cut.edn"),
         ({"etcd_info/endpoint_status.json": DIVERGED}, "etcd_info/endpoint_status.json"),
+        ({"etcd_info/status.json": DIVERGED + "\n" + APART[:-9]}, "etcd_info/status.json"),
+        ({"etcd_info/status.json": APART + "\n" + DIVERGED[9:]}, "etcd_info/status.json"),
+        ({"etcd_info/get.json": CUT_OUTPUT}, "etcd_info/get.json"),
+        ({".old/lock.edn": TWO_HOLDERS}, ".old/lock.edn"),
+        ({"history.edn": HISTORY, "independent/0/history.edn": TWO_HOLDERS}, "independent/0/history.edn"),
+        ({"history.edn": HISTORY, "lock.edn.gz": gzip.compress(TWO_HOLDERS.encode())[:20]}, "lock.edn.gz"),
         ({"status.json": APART}, "status.json"),
         ({"a/put.ndjson": CUT_RESPONSES}, "a/put.ndjson"),
         ({"put.ndjson": CUT_RESPONSES.replace("operations", "ops")}, "put.ndjson"),
@@ -119,6 +127,19 @@ def test_the_dumps_of_a_bundle_give_no_alarm(tmp_path: Path) -> None:
     checked(tmp_path, {"pods.json": WATCH, "facts.log": ELECTED, **DUMPS})
 
 
+@pytest.mark.parametrize(("revision", "verdict"), [(5, Verdict.HOLDS), (4, Verdict.UNKNOWN)])
+def test_the_dumps_of_several_members_are_compared(tmp_path: Path, revision: int, verdict: Verdict) -> None:
+    dumps = {"cp-1/status.json": json.dumps([status(1, 9, 5)]), "cp-2/status.json": json.dumps([status(2, 9, revision)])}
+    result = checked(tmp_path, {"pods.json": WATCH, **dumps}, verdict)
+    assert ("`kubeproof check --merge " in result.message) == (verdict is Verdict.UNKNOWN)
+    assert "--require" not in format_result(result)
+
+
+@pytest.mark.parametrize(("other", "verdict"), [(HISTORY, Verdict.HOLDS), (TWO_HOLDERS, Verdict.VIOLATED)], ids=["copy", "wrong"])
+def test_each_history_of_a_test_is_checked(tmp_path: Path, other: str, verdict: Verdict) -> None:
+    checked(tmp_path, {"history.edn": HISTORY, "jepsen.log": "", "history.edn.gz": gzip.compress(other.encode())}, verdict)
+
+
 def test_what_jepsen_leaves_beside_a_history_gives_no_alarm(tmp_path: Path) -> None:
     copies = dict.fromkeys(("jepsen.log", "history.txt", "results.edn", "timeline.html"), TWO_HOLDERS)
     checked(tmp_path, {"history.edn": HISTORY, "n1/scheduler.log": ELECTOR, "n2/scheduler.log": ELECTOR, **copies})
@@ -133,6 +154,27 @@ def test_links_are_named_unless_they_lead_to_what_was_checked(tmp_path: Path) ->
     for name, target in {"latest": "cp-1", "cp-2": "../elsewhere", "broken": "nowhere", "loop": "loop"}.items():
         (folder / name).symlink_to(target)
     assert checked(folder, {"cp-1/pods.json": WATCH}).details["skipped_files"] == ["broken", "cp-2/", "loop"]
+
+
+@pytest.mark.parametrize(("version", "verdict"), [(11, Verdict.HOLDS), (7, Verdict.VIOLATED)])
+def test_a_linked_folder_is_read_once(tmp_path: Path, version: int, verdict: Verdict) -> None:
+    (folder := tmp_path / "logs").mkdir()
+    (real := tmp_path / "real").mkdir()
+    (real / "pods.json").write_text(WATCH + pod("MODIFIED", version))
+    (real / "notes.txt").write_text("nothing\n")
+    (real / "back").symlink_to("../logs")
+    (tmp_path / "beside.edn").write_text(TWO_HOLDERS)
+    for name, target in {"cp-1": "../real", "latest": "../real", "up": ".."}.items():
+        (folder / name).symlink_to(target)
+    result = checked(folder, {"scheduler.log": ELECTOR}, verdict)
+    assert "cp-1/notes.txt" in result.details["skipped_files"]
+
+
+def test_a_subfolder_that_cannot_be_listed_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Permissions do not bind root, who may run the tests.
+    monkeypatch.setattr(os, "access", lambda path, _: Path(path).name not in ("cp-2", "lost+found"))
+    checked(tmp_path, {"pods.json": WATCH, "lost+found/1": ""})
+    assert "cp-2" in checked(tmp_path, {"cp-2/scheduler.log": ELECTOR}, Verdict.UNKNOWN).message
 
 
 def test_many_files_are_counted(tmp_path: Path) -> None:

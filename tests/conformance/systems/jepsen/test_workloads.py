@@ -103,6 +103,7 @@ def test_a_store_is_as_bad_as_its_worst_test(tmp_path: Path) -> None:
 
     stored("3", ACQUIRE, RELEASE)
     stored("3/independent", RELEASE)
+    (tmp_path / "lock/3/results.edn").write_text("{:valid? true}")
     (tmp_path / "latest").symlink_to("lock/3")
     result = check_file(str(tmp_path), None, Limits())
     assert (result.verdict, result.message) == ("holds", "checked lock/3/history.edn")

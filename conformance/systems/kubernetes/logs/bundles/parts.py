@@ -11,7 +11,7 @@ from pathlib import Path
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.reading.archives import OPEN_ARCHIVES, get_archive
-from kubeproof.conformance.run.reading.folders import find_paths, find_root, list_visible_files, measure_file
+from kubeproof.conformance.run.reading.folders import find_paths, find_root, list_files, measure_file
 from kubeproof.conformance.run.reading.ndjson import SeveralFiles, count_newlines, read_chunks
 from kubeproof.conformance.run.results.result import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.bundles.sections import Section, SplitText, has_sections
@@ -128,11 +128,11 @@ class Splitter:
         """For each omitted copy of a log, the file that is read instead."""
 
     def split_folder(self, folder: Path) -> Iterator[Part]:
-        """Yield the parts of a folder or an archive, without those of hidden subfolders."""
+        """Yield the parts of a folder or an archive."""
         archive = get_archive(folder)
         if archive and archive.damage:
             yield _make_unread(InvalidInput(str(archive.path), None, archive.damage))
-        files = list_visible_files(find_root(folder))
+        files = list_files(find_root(folder))
         self.copies |= self._find_copies(files)
         for path in files:
             try:
