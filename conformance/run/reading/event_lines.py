@@ -7,6 +7,7 @@ Each line becomes one of three things, and keeps its number:
 - An object that is damaged, or that is no record of a logger, is left to the format's reader, which can say what is wrong.
 """
 
+from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
 from functools import lru_cache
@@ -29,6 +30,7 @@ from kubeproof.conformance.run.reading.unread import LOGGER_KEYS
 
 _OF_LOGGERS = LOGGER_KEYS | {"log", "output", "textpayload"}
 _OF_GO_TEST = frozenset({"Time", "Action"})
+_MEMBERS_MAX = 1000
 
 
 def extract_events(path: str, blocks: Iterable[bytes], signature: Signature) -> Iterator[bytes]:
@@ -69,6 +71,10 @@ class Sieve:
         self.signature = signature
         self._skipped = get_skipped_lines()
         self._common = CommonLines(signature)
+        self._depth = 0
+        """How many braces are open in an object that is printed on many lines."""
+        self._opened_at = 0
+        self._members = deque[bytes](maxlen=_MEMBERS_MAX)
 
     def sift(self, blocks: Iterable[bytes]) -> Iterator[bytes]:
         """Yield the blocks as `extract_events` does."""
@@ -95,8 +101,10 @@ class Sieve:
     def _sift_last_block(self, first: int, block: bytes) -> Iterator[bytes]:
         """Sift a block that does not end with a newline, so that its last line may be truncated."""
         whole, end, last = block.rpartition(b"\n")
-        is_truncated = last.rstrip().endswith(b"{") or not has_whole_values(extract_object(last))
-        if not is_truncated:
+        text = extract_object(last)
+        is_truncated = last.rstrip().endswith(b"{") or not has_whole_values(text)
+        # A logger may write more after a whole event.
+        if not is_truncated or self.signature.usual_mark in (parse_leading_object(text)[0] or ()):
             yield self._sift_block(first, block)
             return
         if whole:
@@ -122,7 +130,11 @@ class Sieve:
         for at, line in enumerate(lines):
             if prefix := self._common.match_prefix_of_event(line):
                 lines[at] = line[prefix.end() :]
-            elif not line or line.isspace():
+                self._depth = 0
+                continue
+            if self._depth or line.endswith((b"{", b"{\r")):
+                self._follow_object(first + at, line)
+            if not line or line.isspace():
                 lines[at] = b""
             elif self._common.is_plain(line):
                 self._skipped.note_text(self._path, first + at)
@@ -132,6 +144,17 @@ class Sieve:
             elif not _is_cut_after_brace(lines, at):
                 lines[at] = self._sift_line(first + at, line)
         return b"\n".join(lines)
+
+    def _follow_object(self, number: int, line: bytes) -> None:
+        """Take a line of an object that is printed on many lines. At its end, its own keys tell whether it is an event."""
+        if not self._depth:
+            self._opened_at = number
+            self._members.clear()
+        elif self._depth == 1:
+            self._members.append(line.partition(b"{")[0].replace(b"}", b""))
+        self._depth = max(0, self._depth + line.count(b"{") - line.count(b"}"))
+        if not self._depth and self.signature.resembles(b"{%s}" % b" ".join(self._members)):
+            self._skipped.note_unread(UnreadLine(self._path, self._opened_at))
 
     def _sift_line(self, number: int, line: bytes) -> bytes:
         """Return what the reader gets of a line in any form."""

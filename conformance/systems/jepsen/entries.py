@@ -49,9 +49,14 @@ class Entry(NamedTuple):
 
 _ENTRY_START = re.compile(r"(?:jepsen\.util\W+\d+\s+:|^\d+\s+:(?:invoke|ok|fail|info)\b)")
 _LOGGED = re.compile(r"(?:jepsen\.util\W+|^)(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
-_LOOKS_LOGGED = re.compile(r"(?:^\W*|\d(?:\s|\\+t)+):(?:invoke|ok|fail|info)(?:\s|\\+t)+:\w|^\w*\t:\w+\t|^\d+\t:")
-"""Finds an entry of a client behind an unknown prefix, in a quoted message, or without its start or its end."""
-_AS_JEPSEN_LOGS = "write each entry as Jepsen logs it, with its process at the start of the line or after `jepsen.util -`"
+_LOOKS_LOGGED = re.compile(
+    r"(?:^\W*|\d(?:\s|\\+t)+):(?:invoke|ok|fail|info)(?:\s|\\+t)+:\w|^\w*\t:\w+\t|^\d+\t:"
+    r"|(?:^|jepsen\.util\W+)(?!\S*nemesis)\S+\s+:(?:invoke|ok|fail)\s+:\w"
+)
+"""Finds an entry of a client behind an unknown prefix, in a quoted message, without its start or its end, or with a name."""
+_AS_JEPSEN_LOGS = (
+    "write each entry as Jepsen logs it, with the number of its process at the start of the line or after `jepsen.util -`"
+)
 
 
 def read_log_entries(path: str, text: str) -> Iterator[Entry]:
@@ -96,8 +101,9 @@ def convert_entries(path: str, text: str, values: Iterable[tuple[int, Any]]) -> 
             passed = at
             if not isinstance(value, Map):
                 raise InvalidInput(path, line, f"expected a map with :process, :type and :f, got {shortened(format_edn(value))}")
-            if isinstance(value.get(Keyword("process")), Keyword):
-                continue  # This is the nemesis.
+            process = value.get(Keyword("process"))
+            if isinstance(process, Keyword) and ("nemesis" in process or value.get(Keyword("type")) == "info"):
+                continue  # It injects faults, or only notes something. Any other process is a client, and needs a number.
             keys.note(line, value)
             yield _convert_entry(path, line, value)
     except NotEdn as error:

@@ -29,7 +29,11 @@ from kubeproof.conformance.systems.raft.signatures import (
 
 RULES = ("raft", "etcd")
 """The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
-_NODE = re.compile(rb'"node"\s*:\s*("[^"]*"|\d+)')
+_NAME = re.compile(rb'"[^"]*"|\d+')
+_NODE = re.compile(rb'"node"\s*:\s*(%s)' % _NAME.pattern)
+_VOTERS = re.compile(rb'"voters"\s*:\s*\[((?:%s|[\s,])*+)' % _NAME.pattern)
+_ROTATION = re.compile(r"(?<=\.log)[.-][\d-]+|-\d{4}-\d\d-\d\dT[\d.-]+(?=\.log)|\.gz$")
+"""What logrotate and lumberjack add to the name of a log."""
 _OPTIONS = Shape("'options'", {"rules": Literal["raft", "etcd"], "disable_conf_change_validation": None})
 
 
@@ -84,11 +88,27 @@ def _open_facts(path: str, blocks: Iterator[bytes], limits: Limits) -> CheckedTr
 
 
 def _relate_facts(recordings: Sequence[Recording], _limits: Limits) -> Iterator[Link]:
-    """Yield the pairs of files that each have the facts of another node. No fact says of which run it is."""
-    nodes = [{node for block in blocks for node in _NODE.findall(block)} for _, blocks in recordings]
-    for (first, one), (second, other) in combinations(enumerate(nodes), 2):
-        if len(one) == len(other) == 1 and one != other:
+    """Yield the pairs of files that may be of one run, which no fact says.
+
+    These are the parts of a rotated log, and files with different nodes, unless their voters show two clusters.
+    """
+    logs = [_ROTATION.sub("", path) for path, _ in recordings]
+    names = [_read_names(blocks) for _, blocks in recordings]
+    for (first, (one, voters)), (second, (other, other_voters)) in combinations(enumerate(names), 2):
+        are_apart = (voters or other_voters) and (one | voters).isdisjoint(other | other_voters)
+        are_peers = one and other and one.isdisjoint(other) and (len(one) == len(other) == 1 or not are_apart)
+        if are_peers or (logs[first] == logs[second] and recordings[first].path != recordings[second].path):
             yield Link(first, second, is_certain=False)
+
+
+def _read_names(blocks: Iterator[bytes]) -> tuple[set[bytes], set[bytes]]:
+    """Return the nodes that have facts in a file, and the voters that these name."""
+    nodes: set[bytes] = set()
+    voters: set[bytes] = set()
+    for block in blocks:
+        nodes.update(_NODE.findall(block))
+        voters.update(_NAME.findall(b",".join(_VOTERS.findall(block))))
+    return {node.strip(b'"') for node in nodes}, {voter.strip(b'"') for voter in voters}
 
 
 FORMATS = (
