@@ -5,7 +5,6 @@ These cases leave the result unknown:
 - A failure did not occur again in two replays, or a test did not reach the request for its fault in three tries. On an
   overloaded machine a leader may lose its Lease, so lower `--jobs`.
 - A test has ended at an accepted effect, so the rest of its plan was not checked.
-- An accepted id names no steps, and its effect begins in several, of which the user may have meant only one.
 - The cluster refused all the everyday events that were selected.
 - A request needed an admission or conversion webhook that nothing serves, whatever its `failurePolicy`. That means that the
   webhook has no listener, that its URL is not the operator's, or that its path never responds with success. It does not matter
@@ -25,7 +24,7 @@ from kubeproof.conformance.operators.harness.faults.faults import describe_write
 from kubeproof.conformance.operators.harness.inputs import ANY_NAME, AT_REQUESTS, AT_WRITES, CUTS, Point
 from kubeproof.conformance.operators.ledger import DECIDED, REPLAYS, TRIES, Entry, Status
 from kubeproof.conformance.operators.plan import Plan
-from kubeproof.conformance.operators.properties import NOT_REPLAYED, STEPS, WITHOUT_FAULT, narrow_id
+from kubeproof.conformance.operators.properties import NOT_REPLAYED, WITHOUT_FAULT
 from kubeproof.conformance.run.limits import LimitReached, explain_stop
 from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.demands import Demand, DemandKind
@@ -64,7 +63,6 @@ def list_gaps(campaign: Campaign, interruption: LimitReached | WorkerLost | None
         reason = NOT_REPLAYED if interruption else f"did not recur in {REPLAYS} replays"
         yield Gap(GapKind.UNSETTLED, f"{format_count(unconfirmed, 'failure')} {reason}")
     yield from _find_early_end(campaign)
-    yield from _list_wide_ids(campaign)
     yield from _find_missed_faults(campaign)
     yield from _find_untested_write(campaign)
     yield from campaign.gaps.values()
@@ -118,15 +116,6 @@ def _find_early_end(campaign: Campaign) -> Iterator[Gap]:
         problem = f"an accepted problem has ended {format_count(len(cut_short), 'test')} early, such as `{first.case}`"
         fix = "correct that problem, or omit its tests with --only"
         yield Gap(GapKind.FAILED_WORK, f"{problem}, which was not checked from step {first.passed.ended_in_step} on: {fix}")
-
-
-def _list_wide_ids(campaign: Campaign) -> Iterator[Gap]:
-    for id_, found in campaign.ledger.group_accepted().items():
-        steps = {accepted.step for _, accepted in found} - {None}
-        if STEPS not in id_ and len(steps) > 1:
-            narrow = narrow_id(id_.partition("@")[0], (case.faults for case, _ in found), steps)
-            problem = f"the plan's entry {id_} accepts an effect in {len(steps)} steps, where it may have different causes"
-            yield Gap(GapKind.UNSETTLED, f"{problem}: write {narrow} in its place, with only the steps that you intend")
 
 
 def _find_missed_faults(campaign: Campaign) -> Iterator[Gap]:

@@ -6,7 +6,8 @@ stable.
 
 An id may end in the kinds of fault under which its effect is accepted: `same_state-1a2b3c@down+expire`. A pair of faults is
 spelled `down.reject`. Without kinds, it is accepted under every fault. The steps in which it may begin come last, as in
-`same_state-1a2b3c@down/step2+3`, since the same effect in another step may have another cause.
+`same_state-1a2b3c@down/step2+3`, since the same effect in another step may have another cause. Without steps, it is accepted in
+every step.
 """
 
 import re

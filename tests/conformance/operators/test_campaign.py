@@ -705,11 +705,9 @@ def test_an_effect_is_accepted_only_in_its_steps(scripted: Any) -> None:
 
     known = run([1]).groups[0].id
     plain = known.partition("/")[0]
-    assert (run([1], known).verdict, run([1], plain).verdict) == ("holds", "holds")
+    assert run([1], known).verdict == "holds"
     assert [group.id for group in run([0, 1], known).groups] == [f"{plain}/step0"]
-    wide = run([0, 1], plain)
-    assert (wide.verdict, f"write {plain}/step0+1 " in wide.message) == ("unknown", True)
-    assert run([0, 1], f"{plain}/step0+1").verdict == "holds"
+    assert (run([0, 1], f"{plain}/step0+1").verdict, run([0, 1], plain).verdict) == ("holds", "holds")
 
 
 def test_a_state_that_stays_wrong_begins_only_once() -> None:
