@@ -46,7 +46,8 @@ def _check_writes(invariant: Invariant, setup: Mapping[Key, Object], record: Rec
 def _check_states(invariant: Invariant, setup: Mapping[Key, Object], record: Record) -> Iterator[Effect]:
     for step, state in enumerate(record.states):
         if state is not None and InvariantMonitor([invariant], setup).list_unmet(step, state):
-            read = _select_read(invariant, {**setup, **state})
+            # The first object is part of the key for `--accepted`, so it must not depend on the order of the writes.
+            read = _select_read(invariant, dict(sorted({**setup, **state}.items())))
             message = f"the invariant {invariant.name} is not met once step {step} has converged"
             witness = Witness(sum(write.step <= step for write in record.writes), None, tuple(read.values()))
             yield Finding(invariant.name, message, objects=tuple(read), step=step, evidence=(witness,))

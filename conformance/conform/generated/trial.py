@@ -16,7 +16,7 @@ from kubeproof.conformance.conform.generated.faults import Opportunity, list_opp
 from kubeproof.conformance.conform.generated.plan import GeneratedPlan
 from kubeproof.conformance.conform.generated.runner import Run, Runner
 from kubeproof.conformance.conform.generated.shrinking import shrink_plan
-from kubeproof.conformance.conform.keys import Keys, name_object
+from kubeproof.conformance.conform.keys import Keys, name_object, name_without_numbers
 from kubeproof.conformance.operators.campaign import REPLAY_PATIENCE
 from kubeproof.conformance.operators.effects import Effect
 from kubeproof.conformance.operators.harness.inputs import FaultKind
@@ -177,9 +177,10 @@ class Investigator:
 
     def _name(self, finding: Effect, run: Run) -> str | None:
         """Return the key of a finding. The move that has provoked it is its cause, unless it names the fields of a write."""
-        moment = ""
+        earlier = _count_earlier_namesakes(finding, run)
+        moment = f" and {earlier} more" if earlier else ""
         if finding.step and finding.property != EXPLAINED:
-            moment = f" after {run.plan.moves[finding.step - 1].name}"
+            moment += f" after {run.plan.moves[finding.step - 1].name}"
         return Keys(self._accepted, run.plan.family).name(finding, list_triggered_faults(run.record), moment)
 
     def _find_again(self, suspicion: Suspicion, run: Run, since: int = 0) -> Suspicion | None:
@@ -246,6 +247,13 @@ def _classify(finding: Effect) -> tuple[str, str | None]:
 def _locate(finding: Effect) -> Hashable:
     """Return what tells a finding from the others of its run, apart from the generated parts of names."""
     return _classify(finding), name_object(finding), finding.step
+
+
+def _count_earlier_namesakes(finding: Effect, run: Run) -> int:
+    """Return how many objects that differ only in their numbers have had the same finding before, in the same step."""
+    own = _classify(finding), name_without_numbers(finding), finding.step
+    alike = [other for other in run.findings if (_classify(other), name_without_numbers(other), other.step) == own]
+    return [*dict.fromkeys(map(name_object, alike))].index(name_object(finding))
 
 
 def measure_processor_s() -> float:

@@ -12,7 +12,7 @@ from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.conform.tester import ComponentTester, list_findings
 from kubeproof.conformance.operators import campaign
 from kubeproof.conformance.operators.effects import identify
-from kubeproof.conformance.operators.harness.record import Key
+from kubeproof.conformance.operators.harness.record import Key, Witness
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.tester import Outcome
 from kubeproof.conformance.run.limits import Limits
@@ -134,3 +134,12 @@ def test_the_id_of_a_rule_names_its_cause(check):
     former = identify(Finding(RULE, ""))
     result, _ = check({"": [LABEL]}, more_of_plan=f"accept: [{former}]\n")
     assert (result.verdict, former in result.details.groups[0].advice) == ("violated", True)
+
+
+@pytest.mark.parametrize(
+    ("metadata", "words"),
+    [({"generateName": "web-"}, " of web-*"), ({"ownerReferences": [{"name": "web"}]}, " of web-*"), ({}, " of web-a1e03")],
+)
+def test_another_implementation_may_generate_names_from_other_characters(metadata, words):
+    witness = Witness(0, None, ({"metadata": {"name": "web-a1e03"} | metadata},))
+    assert name_object(LABEL._replace(objects=(Key("pods", "default", "web-a1e03"),), evidence=(witness,))) == words

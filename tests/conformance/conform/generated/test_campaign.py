@@ -274,3 +274,13 @@ def test_an_excused_object_does_not_confirm_the_failure_of_another():
     assert not investigate(runs, make_findings("a"))[0].suspicion.is_confirmed
     with accept_keys(["writes_are_explained: job pods POST of a"]):
         assert not investigate(runs)[0].suspicion.is_confirmed
+
+
+def test_a_key_counts_the_numbered_objects_of_its_step():
+    with accept_keys(["writes_are_explained: job pods POST of pod-*"]):
+        assert investigate([(make_findings("pod-7"), False)])[0].suspicion is None
+        tested, _ = investigate([(make_findings("pod-7 pod-2"), False)])
+    assert (tested.suspicion.is_confirmed, tested.keyed[-1][0]) == (
+        True,
+        "writes_are_explained: job pods POST of pod-* and 1 more",
+    )
