@@ -1,7 +1,8 @@
 """Decides which differences of a plan count.
 
 A first run hurries, so a slow cache can make a right cluster look wrong. A lost write counts immediately, and so does a write
-that is wrong on caches of any age. Any other difference counts when a second, slower run has it, too.
+that is wrong on caches of any age. Any other difference counts when a second, slower run has it, too. That may
+be on another object or before another rest, which only the keys for `--accepted` tell apart.
 """
 
 from collections.abc import Callable
@@ -10,6 +11,7 @@ from typing import NamedTuple
 
 from kubeproof.conformance.conform.cluster.checker.checking import check_trace
 from kubeproof.conformance.conform.cluster.comparison.failovers import DURABLE
+from kubeproof.conformance.conform.cluster.keys import make_wide_key
 from kubeproof.conformance.conform.cluster.player import Played
 from kubeproof.conformance.conform.cluster.trace.trace import Trace
 from kubeproof.conformance.operators.harness.record import find_witness
@@ -41,9 +43,9 @@ def repeat_plan(
     runs = [first]
     sightings: list[Sighting] = []
     while True:
-        earlier = {sighting.key for sighting in sightings}
+        earlier = {make_wide_key(sighting.finding) for sighting in sightings if sighting.key not in confirmed}
         new = _list_sightings(runs[-1], release, limits)
-        confirmed.update([sighting.key for sighting in new if sighting.is_certain or sighting.key in earlier])
+        confirmed.update([sighting.key for sighting in new if sighting.is_certain or make_wide_key(sighting.finding) in earlier])
         sightings += new
         if len(runs) > REPETITIONS or all(sighting.key in confirmed for sighting in sightings):
             break
