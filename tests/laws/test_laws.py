@@ -42,7 +42,15 @@ def test_each_excusing_option_and_key_has_a_row():
 
 def test_each_site_that_makes_an_excuse_has_a_row():
     declared = [sites.split() for row in EXCUSES.values() if not isinstance(row, SameAs) for sites in row.sites]
-    assert {f"{module} {name}" for module, *names in declared for name in names} == {*list_excusing_sites()}
+    in_rows = {f"{module} {name}" for module, *names in declared for name in names}
+    in_source = {*list_excusing_sites()}
+    assert in_rows == in_source, (
+        f"The source makes excuses at {sorted(in_source - in_rows)}, which no row names. "
+        f"The rows name {sorted(in_rows - in_source)}, which the source no longer has. "
+        "A name ends in *2 if two lines of that function or constant make an excuse. "
+        "For a new excuse, add a failure that it excuses to a row of EXCUSES in tests/laws/rows, or add a row. "
+        "Then correct the `sites` of that row. If you have only moved, renamed or removed an excuse, that last step is enough."
+    )
 
 
 @pytest.mark.parametrize(
