@@ -134,8 +134,7 @@ class _DesignProof:
                 self._goals.run(runs, proven, self._list_unfavoured(), self._survivors)
             elif wanted is None and not self._file.design.unproven:
                 self._loop = find_loop(self._outline, runs, BRIEF)
-            stalled = [goal for goal in self._goals.work.stalls if wanted in (None, goal.name)]
-            self._hazards.run([*violated, *stalled], {claim: self._work.runs[claim] for claim in violated}, proven)
+            self._hazards.run([*violated, *(goal for goal in self._goals.work.stalls if wanted in (None, goal.name))], proven)
             if must_converge and not self._is_stuck() and set(self._steps) - self._work.runs.keys():
                 self._work.run()
             for claim in violated:

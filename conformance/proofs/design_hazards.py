@@ -2,10 +2,9 @@
 
 A counterexample is no reason to pass, since another one may need another fault, or none. So the property must be proven for the
 design without the faults that its hazard names (models/typed_store/promptness.py). A counterexample of that design fails.
-A second mistake may need a stale cache, too. So the property must also hold if all decisions lag but the ones that are to blame.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from msgspec import UNSET
 
@@ -20,7 +19,7 @@ from kubeproof.models.typed_store.convergence.roles import list_active, list_rem
 from kubeproof.models.typed_store.convergence.stalls import Stall
 from kubeproof.models.typed_store.convergence.story import explain_stall, list_crashes
 from kubeproof.models.typed_store.convergence.verification import Convergence
-from kubeproof.models.typed_store.decisions import Actor, FaultClass, Property
+from kubeproof.models.typed_store.decisions import FaultClass, Property
 from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.promptness import remove_faults
 from kubeproof.models.typed_store.proof.queries import Query
@@ -42,15 +41,9 @@ class HazardResults:
         self._proven: list[Property] = []
         self._runs: dict[Property, History] = {}
         self._stalls: dict[Property, Stall] = {}
-        self._controllers = {each.name for each in outline.decisions if each.actor is Actor.CONTROLLER}
-        self._unblamed: set[Property] = set()
-        """The properties of which it is not proven that only the decisions of their hazards break them."""
-        self._other_runs: dict[Property, tuple[Outline, History]] = {}
-        """The runs in which another decision does."""
 
-    def run(self, violated: Sequence[Property], runs: Mapping[Property, History], helpers: Sequence[Property]) -> None:
+    def run(self, violated: Sequence[Property], helpers: Sequence[Property]) -> None:
         """Decide those of the violated properties and goals that are hazards. The `helpers` are proven even with faults."""
-        self._unblamed = {claim for claim in violated if claim in runs and self._may_have_second_cause(claim)}
         # What is proven without fewer faults also holds without more, so those come first.
         for when in sorted(self._remaining, key=len):
             hazards = [claim for claim in violated if claim.name in self._hazards and self._hazards[claim.name].when == when]
@@ -58,52 +51,19 @@ class HazardResults:
                 self._decide_properties(self._remaining[when], properties, helpers)
             if goals := [claim for claim in hazards if claim in self._outline.goals]:
                 self._decide_goals(self._remaining[when], goals, [*helpers, *self._list_proven(when)])
-        for claim in self._proven:
-            if claim in self._unblamed:
-                self._blame(claim, runs[claim], helpers)
-
-    def _may_have_second_cause(self, claim: Property) -> bool:
-        hazard = self._hazards.get(claim.name)
-        if hazard is None or FaultClass.STALE_CACHE not in hazard.when:
-            return False
-        return bool(self._controllers.difference(hazard.decisions)) if hazard.decisions else len(self._controllers) > 1
-
-    def _blame(self, claim: Property, run: History, helpers: Sequence[Property]) -> None:
-        """Prove that a property holds if only the decisions of its hazard are prompt, or else one of its counterexample."""
-        hazard = self._hazards[claim.name]
-        taken = dict.fromkeys(move.step.decision.name for move in reversed(run.moves))
-        choices = [hazard.decisions] if hazard.decisions else [(name,) for name in taken if name in self._controllers]
-        found = []
-        for blamed in choices or [()]:
-            remaining = remove_faults(self._outline, hazard.when, self._controllers.difference(blamed))
-            outline, work = self._verify(remaining, [claim], helpers)
-            if work.is_proven(claim):
-                self._unblamed.remove(claim)
-                return
-            if claim in work.runs:
-                found.append((outline, work.runs[claim]))
-        if found and len(found) >= len(choices):
-            outline, other = found[0]
-            self._other_runs[claim] = outline, simplify(outline, claim, other)
 
     def _list_proven(self, when: frozenset[FaultClass]) -> list[Property]:
         """Return the properties among the hazards that are known to hold without these faults."""
         return [claim for claim in self._proven if claim in self._outline.properties and self._hazards[claim.name].when <= when]
 
     def _decide_properties(self, remaining: Outline, claims: Sequence[Property], helpers: Sequence[Property]) -> None:
-        outline, work = self._verify(remaining, claims, helpers)
-        self._proven += filter(work.is_proven, claims)
-        self._runs |= {claim: simplify(outline, claim, work.runs[claim]) for claim in claims if claim in work.runs}
-
-    def _verify(
-        self, remaining: Outline, claims: Sequence[Property], helpers: Sequence[Property]
-    ) -> tuple[Outline, Verification]:
         outline = Outline(remaining.kinds, remaining.decisions, [*helpers, *claims])
         work = Verification(outline, (), self._on_proof)
         work.prove_properties(QUICK)
         if not all(map(work.is_proven, claims)):
             work.run()
-        return outline, work
+        self._proven += filter(work.is_proven, claims)
+        self._runs |= {claim: simplify(outline, claim, work.runs[claim]) for claim in claims if claim in work.runs}
 
     def _decide_goals(self, remaining: Outline, goals: Sequence[Property], helpers: Sequence[Property]) -> None:
         outline = Outline(remaining.kinds, remaining.decisions, remaining.properties, goals, remaining.watches)
@@ -122,10 +82,10 @@ class HazardResults:
         declared = attempt.details.hazard = DesignHazard(hazard.cause, hazard.advice, "unsettled")
         if not findings:
             declared.outcome = "impossible" if attempt.holds else "unsettled"
-        elif claim in self._runs or claim in self._stalls or claim in self._other_runs:
-            declared.outcome = "other_decision" if claim in self._other_runs else "without_fault"
+        elif claim in self._runs or claim in self._stalls:
+            declared.outcome = "without_fault"
             self._replace_counterexample(attempt, claim)
-        elif claim in self._proven and claim not in self._unblamed:
+        elif claim in self._proven:
             declared.outcome = "needs_fault"
             if claim.name not in self._forbidden:
                 attempt.remark = f"only a fault violates it: {hazard.cause}"
@@ -134,8 +94,9 @@ class HazardResults:
                 attempt.account.outside[claim.name] = "the design declares it as a hazard"
         elif claim.name not in self._forbidden:
             findings.clear()
-            needed = "one decision, or those of `decisions`" if claim in self._proven else "one that `when` names"
-            attempt.add_open(f"a fault violates this hazard, but it is not proven that this takes {needed}", stopped_by)
+            attempt.add_open(
+                "a fault violates this hazard, but it is not proven that this takes one that `when` names", stopped_by
+            )
             attempt.details.advice = "`kubeproof explore` decides that within its bounds, for a controller of the reference"
 
     def _replace_counterexample(self, attempt: Attempt, claim: Property) -> None:
@@ -145,8 +106,6 @@ class HazardResults:
         if stall := self._stalls.get(claim):
             add_run(attempt.details, remaining, stall.run, claim)
             add_ending(attempt, explain_stall(remaining, claim, stall))
-        elif claim in self._other_runs:
-            add_violation(attempt, *self._other_runs[claim], claim)
         else:
             add_violation(attempt, remaining, self._runs[claim], claim)
         add_evidence(attempt)

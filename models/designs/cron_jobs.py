@@ -74,7 +74,6 @@ def suspended_cron_job_starts_nothing(job: Job):
 
 @design.hazard(
     when=["stale-cache", "restart"],
-    decisions=["replace", "clean_history"],
     cause="The controller deletes a Job by its name, without a UID, so the request can hit the next Job of that name.",
     advice="Give each Job that you start yourself a new name.",
 )

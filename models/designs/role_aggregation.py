@@ -93,7 +93,6 @@ def only_aggregated_name_is_written(old: Role, new: Role):
 
 @design.hazard(
     when=["stale-cache"],
-    decisions=["copy", "unite", "empty", "follow_other_selector"],
     cause="The controller applies the rules without a resourceVersion, so its write also hits a role that has changed since.",
     advice="Remove the bindings of the role first. After you have removed its aggregationRule, check its rules again.",
 )

@@ -299,8 +299,6 @@ class Hazard(NamedTuple):
     cause: str
     advice: str
     origin: Origin
-    decisions: tuple[str, ...] = ()
-    """The decisions whose outdated knowledge causes it. Without any, it stands for one decision, whichever that is."""
 
     def describe_limits(self) -> str:
         """Return why a run that has only other faults fails."""

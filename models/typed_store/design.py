@@ -272,34 +272,23 @@ class Design:
         return self._declare_rule(Verb.DELETE, by, function)
 
     def hazard(
-        self,
-        function: object = None,
-        /,
-        *,
-        when: Collection[str] = (FaultClass.STALE_CACHE,),
-        decisions: Collection[str] = (),
-        cause: str = "",
-        advice: str = "",
+        self, function: object = None, /, *, when: Collection[str] = (FaultClass.STALE_CACHE,), cause: str = "", advice: str = ""
     ) -> Callable[[Property], Property]:
         """Declare that a fault is known to break the property or goal below (decorator), with the `cause` and an `advice`.
 
         `when` has some of "stale-cache", which includes a late write, "restart" and "error". A violation that needs such a fault
-        is reported without failing the result. One that needs another fault, or none, still fails. The hazard of a
-        property covers the stale cache of only one decision, or of those that `decisions` names.
+        is reported without failing the result. One that needs another fault, or none, still fails.
         """
         if function is not None or not all(isinstance(text, str) and text.strip() for text in (cause, advice)):
             raise LanguageError('hazard: expected two texts, as in @design.hazard(cause="its cache lags", advice="wait")')
         classes = frozenset(map(FaultClass, read_words(when, tuple(FaultClass), "hazard: when")))
         if not classes:
             raise LanguageError(f"hazard: when: expected at least one of {', '.join(FaultClass)}")
-        blamed = tuple(read_words(decisions, tuple(self.decisions), "hazard: decisions")) if decisions else ()
-        return partial(self._declare_hazard, Hazard(classes, cause, advice, find_origin(), blamed))
+        return partial(self._declare_hazard, Hazard(classes, cause, advice, find_origin()))
 
     def _declare_hazard(self, hazard: Hazard, claim: Property) -> Property:
         if claim not in (*self.properties.values(), *self.goals.values()):
             raise LanguageError("hazard: expected a property or goal, so put it above a decorator such as `@design.invariant`")
-        if hazard.decisions and (claim.name in self.goals or FaultClass.STALE_CACHE not in hazard.when):
-            raise LanguageError('hazard: decisions: expected them only for a property whose `when` has "stale-cache"')
         if claim.name in self.hazards:
             raise LanguageError(f"{claim.name} is already a hazard")
         self.hazards[claim.name] = hazard

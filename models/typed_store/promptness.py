@@ -28,13 +28,11 @@ from kubeproof.models.typed_store.outline import Outline
 from kubeproof.models.typed_store.terms import Attribute, Same, Version
 
 
-def remove_faults(
-    outline: Outline, classes: Collection[FaultClass] = tuple(FaultClass), lagging: Collection[str] = ()
-) -> Outline:
-    """Return a design that has each run of another one without a fault of these classes. Some decisions may stay `lagging`."""
+def remove_faults(outline: Outline, classes: Collection[FaultClass] = tuple(FaultClass)) -> Outline:
+    """Return a design that has each run of another one without a fault of these classes."""
     decisions = [*outline.decisions]
     if FaultClass.STALE_CACHE in classes:
-        decisions = [each if each.name in lagging else _make_prompt(each) for each in decisions]
+        decisions = [*map(_make_prompt, decisions)]
     if FaultClass.ERROR in classes:
         decisions = [replace(each, no_retry_after=each.no_retry_after - {Ending.ERROR}) for each in decisions]
     return Outline(outline.kinds, decisions, outline.properties, outline.goals, outline.watches)

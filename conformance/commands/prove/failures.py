@@ -30,8 +30,6 @@ VACUITY = {
 HAZARDS = {
     "needs_fault": "{cause}; it is proven that this takes a fault",
     "without_fault": "it is declared as a hazard, but this run has none of the faults that its `when` names",
-    "other_decision": "its hazard covers the stale cache of one decision, or of those in its `decisions=[...]`, and another one"
-    " breaks it too; if that has the same cause, name them all there",
     "unsettled": "{cause}; whether this takes a fault is not decided",
 }
 """What a counterexample says about the declaration of a hazard, by `DesignHazard.outcome`."""

@@ -23,22 +23,6 @@ def is_hazard(design: Design, violation: Violation, faults: Iterable[str]) -> bo
     return bool(named)
 
 
-def describe_other_cause(design: Design, declared: Property, write: StaleWrite | None, earlier: Iterable[Violation]) -> str:
-    """Return why the hazard of a property does not cover a stale write. One without `decisions` stands for the first of a run."""
-    hazard = design.hazards.get(declared.name)
-    if hazard is None or write is None or declared.name in design.goals:
-        return ""
-    blamed = hazard.decisions or [_name_decision(each.stale_write) for each in earlier if each.stale_write]
-    if not blamed or _name_decision(write) in blamed:
-        return ""
-    return f"its hazard covers the stale cache of {' or '.join(blamed)}, and has no `decisions` with {_name_decision(write)}"
-
-
-def _name_decision(write: StaleWrite) -> str:
-    """The number of a write may follow the name."""
-    return write.decision.partition(" ")[0]
-
-
 def make_excuse(hazard: str, cause: str) -> Excuse[object]:
     """Return the excuse of a declared hazard. Its caller must have tied the finding to a fault."""
     return Excuse(hazard, cause, (hazard,), ALL_RELEASES, _is_tied)

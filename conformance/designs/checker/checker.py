@@ -10,7 +10,7 @@ from copy import copy
 from math import inf
 
 from kubeproof.conformance.designs.checker.assumptions import Change, select_checks
-from kubeproof.conformance.designs.checker.causes import Causes, describe_other_cause
+from kubeproof.conformance.designs.checker.causes import Causes
 from kubeproof.conformance.designs.checker.mapping import DesignMapping
 from kubeproof.conformance.designs.checker.past import Past
 from kubeproof.conformance.designs.checker.properties import PropertyMonitor
@@ -446,18 +446,13 @@ class RunCheck:
 
     def _report(self, declared: Property, bindings: Bindings, event: Remark, version: RealVersion | None) -> None:
         stale_write = self._causes.find(declared, bindings, version, self._past)
-        earlier = [each for each in self._tally.violations if each.property == declared.name]
-        if other_cause := describe_other_cause(self._checker.design, declared, stale_write, earlier):
-            stale_write = None
-        if stale_write and earlier:
+        if stale_write and any(each.property == declared.name for each in self._tally.violations):
             return
         versions = [(variable.name, value) for variable, value in bindings.items() if isinstance(value, RealVersion)]
         versions.sort(key=lambda pair: pair[0])
         objects = join_with_and(dict.fromkeys(str(value) for _, value in versions)) or "the stored objects"
         noun, advice = ("goal", _REACH) if declared.name in self._checker.design.goals else ("property", _PROVE)
         cause = f"the design requires: {declared.sentence}" if declared.sentence else f"the design declares this {noun}"
-        if other_cause:
-            cause = f"{cause.removesuffix('.')}; {other_cause}"
         if breach := self._tally.uncovered:
             cause = f"{cause.removesuffix('.')}; a proof does not cover this run, since {breach.text}"
             advice = _DECLARE

@@ -167,7 +167,7 @@ def _apply_hazard(
     if FaultClass.STALE_CACHE not in hazard.when:  # A log shows no other fault as the cause of a write.
         return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {hazard.describe_limits()}")
     if violation.stale_write is None:
-        reason = f"it is declared as a hazard, but no lagging cache or late request of up to {lag_max_s:g} s excuses this"
+        reason = f"it is declared as a hazard, but no lagging cache or late request of up to {lag_max_s:g} s explains this"
         return finding._replace(cause=f"{finding.cause.removesuffix('.')}; {reason}")
     cause = f"{hazard.cause.removesuffix('.')}; here, the lag is at least {_format_lag(violation.stale_write)}"
     excuse = None if finding.property in forbidden else make_excuse(finding.property, cause)

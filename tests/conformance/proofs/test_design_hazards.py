@@ -105,20 +105,10 @@ def test_a_hazard_without_a_fault_fails_with_a_run_that_has_none(prove):
     assert not any(request.remarks for request in hazard.details.requests)
 
 
-@pytest.mark.parametrize(
-    ("write", "decisions", "outcome"),
-    [
-        ("do.delete(do.get(Backup))", [], "needs_fault"),
-        ('do.create(Backup, name="last", owner=do.get(Plan, paused=False))', [], "other_decision"),
-        ('do.create(Backup, name="last", owner=do.get(Plan, paused=False))', ["start"], "other_decision"),
-        ('do.create(Backup, name="last", owner=do.get(Plan, paused=False))', ["start", "finish"], "needs_fault"),
-    ],
-)
-def test_a_hazard_covers_no_second_decision_unless_it_names_it(prove, write, decisions, outcome):
-    declared = f"@design.controller\ndef finish(do):\n    {write}\n\n" + HAZARD.replace("(", f"(decisions={decisions}, ")
-    hazard, *_ = prove(BACKUPS.replace(HAZARD, declared))
-    assert (bool(hazard), hazard.details.hazard.outcome) == (outcome == "needs_fault", outcome)
-    assert list_problems(hazard)
+def test_several_decisions_may_share_the_cause_of_a_hazard(prove):
+    finish = '@design.controller\ndef finish(do):\n    do.create(Backup, name="last", owner=do.get(Plan, paused=False))\n\n'
+    hazard, *_ = prove(BACKUPS.replace(HAZARD, finish + HAZARD))
+    assert (bool(hazard), hazard.details.hazard.outcome) == (True, "needs_fault")
 
 
 def test_a_late_second_write_is_a_fault(prove):

@@ -50,8 +50,8 @@ class DesignHazard(Struct):
     """Why that can happen."""
     advice: str
     """What to do about it."""
-    outcome: Literal["needs_fault", "without_fault", "other_decision", "unsettled", "impossible"]
-    """Whether each counterexample is proven to need a fault, one has none or another cause, that is open, or there is none."""
+    outcome: Literal["needs_fault", "without_fault", "unsettled", "impossible"]
+    """Whether each counterexample is proven to need a fault, or one has none, or neither was shown, or there is no such run."""
 
 
 class NamedHypothesis(Struct):

@@ -63,20 +63,6 @@ def test_an_excused_breach_hides_no_later_one(check):
     assert "Backup b" in result.message
 
 
-@pytest.mark.parametrize(
-    ("names", "decisions", "is_covered"),
-    [("ab", [], True), ("az", [], False), ("az", ["start"], False), ("z", ["start"], False), ("az", ["start", "finish"], True)],
-)
-def test_a_hazard_covers_no_second_decision_unless_it_names_it(check, names, decisions, is_covered):
-    finish = '@design.controller\ndef finish(do):\n    do.create(Backup, name="z", owner=do.get(Plan, paused=False))\n\n'
-    source = BACKUPS.replace("do.any(Name)", 'do.get(Plan, where=lambda plan: plan.name != "z").name')
-    log = AuditLog()
-    for name in names:
-        pause_and_start(log, name, 10)
-    result = check(log, source.replace(HAZARD, finish + HAZARD.replace("(", f"(decisions={decisions}, ")))
-    assert result.verdict is (Verdict.HOLDS if is_covered else Verdict.VIOLATED), result.message
-
-
 def test_a_current_write_needs_no_lag(check):
     log = AuditLog()
     log.create(OPERATOR, "Backup", "a", own(log.create(USER, "Plan", "a", spec={})))
