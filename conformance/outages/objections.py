@@ -10,7 +10,7 @@ from kubeproof.conformance.outages.bounds.outages import OutageBound
 from kubeproof.conformance.outages.inputs.failures import Failure
 from kubeproof.conformance.outages.inputs.periods import format_seconds
 from kubeproof.conformance.outages.inputs.records import ENDPOINT
-from kubeproof.conformance.outages.inputs.spec import ClusterSpec, find_hazard_entry, name_entry
+from kubeproof.conformance.outages.inputs.spec import ClusterSpec, name_entry
 from kubeproof.conformance.run.results.decision import Account, decide
 from kubeproof.conformance.run.results.details.evidence import Place
 from kubeproof.conformance.run.results.details.failover import STUCK_CLIENTS, Concern, Excess
@@ -50,18 +50,18 @@ class Objection(NamedTuple):
 
     def find_entry(self, spec: ClusterSpec, failure: Failure) -> str | None:
         """Return the entry of `accept` that covers it. One without a property covers only the limits of its row."""
-        entries: list[str | None] = [name_entry(self.property, failure.name)]
+        entries = [name_entry(self.property, failure.name)]
         if self.is_stuck:
-            entries.append(find_hazard_entry(spec, STUCK_CLIENTS, failure.name))
-        elif self.property in spec.limits:
+            entries.append(name_entry(STUCK_CLIENTS, failure.name))
+        if self.property in spec.limits:
             entries.append(failure.name)
         return next((entry for entry in entries if entry in spec.accepted and self.is_excusable()), None)
 
     def classify(self, spec: ClusterSpec, failure: Failure, outages: Mapping[str, OutageBound]) -> Objection:
         """Return it with the id of its hazard, if it is one."""
-        if not (
-            self.is_excusable() and has_stuck_clients(spec, failure, self.property, [outages[name] for name in self.outages])
-        ):
+        if not self.is_excusable():
+            return self
+        if not has_stuck_clients(spec, failure, self.property, [outages[name] for name in self.outages]):
             return self
         stuck = self._replace(is_stuck=True)
         if STUCK_CLIENTS in spec.forbidden or stuck.is_accepted(spec, failure):
@@ -127,8 +127,8 @@ def list_uncovered(
     names = [effect.hazard for effect in effects if effect.property]
     for objection in objections:
         if objection.is_excusable() and not (objection.hazard or objection.is_accepted(spec, failure)):
-            names.append(STUCK_CLIENTS if objection.is_stuck else objection.property)
-    for name in dict.fromkeys(filter(None, names)):
+            names.append(objection.property)
+    for name in dict.fromkeys(names):
         sentence = f'`accept` covers only the limits of "{failure.name}", and not {name}'
         fix = f'if you can live with that too, add the entry "{name_entry(name, failure.name)}"'
         yield Concern(sentence, [], [spec.lines.locate_key("accept")], fix)

@@ -244,11 +244,11 @@ def test_an_accepted_limit_hides_no_hazard_of_its_row(tmp_path, entry, is_told):
 @pytest.mark.parametrize("row", [MEMBER_LOSS, "etcd on cp-1 hangs"], ids=["an effect", "an outage"])
 @pytest.mark.parametrize("prefix", ["", "stuck_clients on "])
 @pytest.mark.parametrize("forbidden", [[], ["stuck_clients"]])
-def test_an_entry_covers_a_forbidden_hazard_only_if_it_names_it(tmp_path, row, prefix, forbidden):
+def test_the_name_of_a_row_covers_its_outage_but_no_forbidden_effect(tmp_path, row, prefix, forbidden):
     spec = replace(read(tmp_path, zones=THREE, endpoint=TCP, accept=[prefix + row]), forbidden=frozenset(forbidden))
     [failure] = [failure for failure in spec.list_failures(1) if failure.name == row]
     result = Checker(spec, 0, Limits()).check("cluster", failure)
-    is_covered = bool(prefix or not forbidden)
+    is_covered = bool(prefix or not forbidden or row != MEMBER_LOSS)
     assert (result.verdict, result.details.accepted is not None) == ("holds" if is_covered else "violated", is_covered)
     assert any(f'"stuck_clients on {row}"' in concern.fix for concern in result.details.concerns) != is_covered
 
