@@ -24,11 +24,12 @@ from kubeproof.conformance.run.results.decision import Account
 from kubeproof.conformance.run.results.details.check import CheckDetails, FieldDifference, UnexplainedWrite, WriteCounts
 from kubeproof.conformance.run.results.details.evidence import Evidence
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
-from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, select_examples
+from kubeproof.conformance.run.settings.acceptance import is_accepting, make_key, reject_wide_key, select_examples
 from kubeproof.conformance.run.settings.names import join_names, require_known
 from kubeproof.conformance.run.text.progress import show_progress
 from kubeproof.conformance.systems.kubernetes.logs.advice import get_advice
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Exchange
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import hide_generated
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import has_dry_runs, is_trimmed_request, list_trimmed_parts
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import EXPLAINED, KEPT
 from kubeproof.conformance.systems.kubernetes.logs.facts.providers import GKE, GKE_REQUEST_S
@@ -49,6 +50,7 @@ from kubeproof.conformance.systems.kubernetes.write_validation.engine import exp
 from kubeproof.conformance.systems.kubernetes.write_validation.subjects import SUBJECTS
 from kubeproof.conformance.systems.kubernetes.write_validation.wording import (
     describe_deviation,
+    describe_target,
     format_path,
     format_value,
     name_fields,
@@ -402,9 +404,19 @@ def _build_violation(deviation: Deviation, files: Sources, edges: Edges) -> Trac
     objects = (write.request or write.reference,)
     cause, fix = get_advice(EXPLAINED.id)
     variant = _name_variant(deviation)
-    return TraceFinding(
+    wide = TraceFinding(
         EXPLAINED.id, write.what, write.status, objects, step, [evidence], advice=fix, cause=cause, variant=variant
     )
+    narrow = wide._replace(variant=f"{variant} of {_name_target(deviation)}")
+    reject_wide_key(make_key(wide), make_key(narrow))
+    return narrow
+
+
+def _name_target(deviation: Deviation) -> str:
+    """Return the object of a write, without the suffixes that differ from run to run."""
+    path = (deviation.request or deviation.reference).partition(" ")[2]
+    steps = f"{path}/{deviation.created}".rstrip("/").split("/")
+    return describe_target("/".join(map(hide_generated, steps)))
 
 
 def _name_variant(deviation: Deviation) -> str:

@@ -112,7 +112,7 @@ def build_log_result(checker: LogChecker, files: Sources, components: ComponentL
     servers.draw_silent_servers(checker.context, tenures, timeline, files.locate)
     if not checker.context.audited.is_test and not checker.context.audited.is_simulated:  # These may end during a fault.
         periods += coordinated.find_audited_vacancies(checker.shared.tenures, files.locate)
-        periods += find_failing_writes(checker.context.audited, end, files.locate)
+        periods += find_failing_writes(checker.context.audited, files.locate)
     if checker.findings.found[ONE_LEADER]:
         for unfenced in checker.shared.unfenced.values():
             leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.locate)
@@ -220,7 +220,9 @@ def _narrow_key(finding: TraceFinding) -> TraceFinding:
     """A test repeats each mistake on objects of its own. In a cluster, the mistake on another object may have another cause."""
     narrow = name_object(finding)
     if not finding.excuse:
-        reject_wide_key(make_key(finding), make_key(narrow))
+        wide = finding._replace(variant="") if finding.property == ONE_LEADER else finding
+        for former in wide, name_object(wide):
+            reject_wide_key(make_key(former), make_key(narrow))
     return narrow
 
 

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.results.gaps import Gap
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
+from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 
 class Status(StrEnum):
@@ -58,6 +59,14 @@ class Deviation(NamedTuple):
     has_body: bool = True
     deleted: str = ""
     """The object that the write has deleted or has marked for that, such as "pods default/web"."""
+    created: str = ""
+    """The name that the body of a POST asks for, since its path has none."""
+
+
+def name_created(body: Any) -> str:
+    """Return the name in the body of a creation. A suffix that the server generates is "xxxxx"."""
+    prefix = at(body, "metadata", "generateName")
+    return str(at(body, "metadata", "name") or (f"{prefix}xxxxx" if prefix else ""))
 
 
 @dataclass

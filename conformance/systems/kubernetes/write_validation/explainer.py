@@ -37,7 +37,7 @@ from kubeproof.conformance.systems.kubernetes.objects.masks import find_masked_i
 from kubeproof.conformance.systems.kubernetes.objects.partial import OWNERS
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.lag import describe_lag
-from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Status, name_created
 from kubeproof.conformance.systems.kubernetes.write_validation.budget import FREE_SYNCS, Budget
 from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache, LackFound
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import Call
@@ -563,10 +563,9 @@ class Explainer:
         if nearest and not differences and call.method == "PUT":
             differences = compare_stored(call, self._store) or ()
         request = f"{call.method} {call.path}"
-        deleted = _name_deleted(call)
-        return Deviation(
-            status, self._subject.name, call.place, call.began, request, reference, differences, gap, deleted=deleted
-        )
+        deviation = Deviation(status, self._subject.name, call.place, call.began, request, reference, differences, gap)
+        created = (call.key.name or name_created(call.body)) if call.method == "POST" and not call.subresource else ""
+        return deviation._replace(deleted=_name_deleted(call), created=created)
 
 
 def needs_unseen_object(subject: Subject, call: Call, store: Store) -> bool:

@@ -13,7 +13,7 @@ from itertools import pairwise
 
 from kubeproof.conformance.run.results.gaps import Gap, GapKind
 from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, WORKLOADS
-from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Difference, Status
+from kubeproof.conformance.systems.kubernetes.write_validation.accounts import Deviation, Difference, Status, name_created
 from kubeproof.conformance.systems.kubernetes.write_validation.caches import Cache
 from kubeproof.conformance.systems.kubernetes.write_validation.calls import ALL, Call, Settings
 from kubeproof.conformance.systems.kubernetes.write_validation.comparison import compare_write, decode_body, matters
@@ -161,9 +161,9 @@ def _examine(subject: Subject, watcher: Controller, cache: Cache, key: Hashable)
     if differences is None:
         return None
     gap = Gap(GapKind.UNSETTLED, f"it did not come within {end - last.ended:,.0f} s, but may have come later")
-    return Deviation(
-        Status.MISSING, subject.name, last.call.place, last.ended, "", f"{request.method} {request.path}", differences, gap
-    )
+    reference = f"{request.method} {request.path}"
+    created = name_created(decode_body(request)) if request.method == "POST" else ""
+    return Deviation(Status.MISSING, subject.name, last.call.place, last.ended, "", reference, differences, gap, created=created)
 
 
 def _predict_changes(subject: Subject, store: Store, request: Request, time: float) -> tuple[Difference, ...] | None:

@@ -46,15 +46,19 @@ def format_value(value: object, other: object = None) -> str:
 def _describe(request: str) -> str:
     """Turn a method and a path into a phrase such as "deletes pods default/web" or "creates pods in default"."""
     method, _, path = request.partition(" ")
+    return f"{VERBS[method]} {describe_target(path)}"
+
+
+def describe_target(path: str) -> str:
+    """Turn a path into a phrase such as "pods default/web" or "pods in default"."""
     parts = path.split("/")[3 if path.startswith("/api/") else 4 :]
     match parts:
         case ["namespaces", namespace, plural] if plural not in ("status", "finalize"):
-            target = f"{plural} in {namespace}"
+            return f"{plural} in {namespace}"
         case ["namespaces", namespace, plural, name, *subresource]:
-            target = f"{plural} {'/'.join((namespace, name, *subresource))}"
+            return f"{plural} {'/'.join((namespace, name, *subresource))}"
         case _:
-            target = "/".join(parts).replace("/", " ", 1)
-    return f"{VERBS[method]} {target}"
+            return "/".join(parts).replace("/", " ", 1)
 
 
 def name_fields(deviation: Deviation) -> list[str]:

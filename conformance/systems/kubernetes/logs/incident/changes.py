@@ -81,7 +81,7 @@ def _name_lane(period: Period) -> str:
 
 
 def _export_period(period: Period) -> StatePeriod:
-    subject, name, value, start, end, is_open, place, error, cause, _ = period
+    subject, name, value, start, end, is_open, place, error, cause, *_ = period
     sentence = describe_period(period, " UTC") if period.is_failure else ""
     return StatePeriod(str(subject), name, str(value), start, end, is_open, *place, sentence, error, cause)
 

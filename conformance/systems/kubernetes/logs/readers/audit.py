@@ -202,7 +202,7 @@ class AuditReader:
             if verb == "list" and status.code == 404:
                 self._audited.unserved.add((reference.resource, reference.api_version))
             return _read_failure(event, reference, status, request, resource)
-        if is_write and ended > self._audited.last_write:
+        if is_write and ended > self._audited.last_write and not _may_be_dry_run(event, reference):
             self._audited.last_write = ended
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
         if resource == "leases" and not is_election and verb in ("update", "patch"):
@@ -509,6 +509,12 @@ def _read_delete_collection(
         result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED
         found.append(Outcome(request.ended, request, result, resource, item.name, item.uid))
     return found
+
+
+def _may_be_dry_run(event: AuditEvent, reference: _Reference) -> bool:
+    """Whether a write may have stored nothing. Only a deletion or an eviction has its options in the body."""
+    has_options = event.verb.startswith("delete") or reference.subresource == "eviction"
+    return "dryRun=" in event.uri or (has_options and b'"dryRun"' in bytes(event.request_object))
 
 
 def _read_dry_run(

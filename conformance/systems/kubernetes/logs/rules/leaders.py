@@ -7,13 +7,14 @@ resourceVersion is a violation only if others held the Lease throughout its requ
 This needs the bodies of the Lease's updates. renewals.py covers audit logs without them.
 """
 
+import re
 from functools import partial
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import facts
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, make_finding
+from kubeproof.conformance.systems.kubernetes.logs.facts.findings import Citation, hide_generated, make_finding
 from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, describe_named_object
 from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
@@ -24,6 +25,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 
 UNGUARDED = frozenset({"leases", "leasecandidates"})
 """Standbys may write these, too. The same goes for Events and reviews, which the readers skip."""
+_UUID = re.compile(r"_?[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+"""Components call themselves HOST_UUID, with a new UUID after each start."""
 
 
 class _Write(NamedTuple):
@@ -62,6 +65,12 @@ class Candidates(Rule):
         if place := self._claims.get((lease, process)):
             return [(place, f"{process} fails to update the Lease")]
         return []
+
+    def name_rivals(self, write: Request, lease: str, holder: str) -> str:
+        """Return the machines of a former leader and of the holder, for a key. In a test, the replicas are interchangeable."""
+        role = self.processes.find_role(write.actor, lease)
+        former = min(role.identities if role else (), default=self.processes.actors[write.actor].process)
+        return "" if self.audited.is_test else " beside ".join(hide_generated(_UUID.sub("", name)) for name in (former, holder))
 
     def note_holder(self, role: Role) -> None:
         """Record that a process has written while it held its Lease. That counts as a check only if it has a rival."""
@@ -185,9 +194,10 @@ class Leaders(Candidates):
                     (lease.place, f"{holder} holds Lease {lease.life.name} at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),
                 )
+                rivals = self.name_rivals(request, lease.life.name, holder)
                 name = actor.user.removeprefix("system:").removeprefix("serviceaccount:kube-system:")
                 self.findings.add(
-                    finding._replace(sentence=f"{name} {write.what} without the Lease"),
+                    finding._replace(sentence=f"{name} {write.what} without the Lease", variant=rivals),
                     is_certain=partial(self.clocks.confirms, window),
                     cite_hazard=partial(self.cite_former_tenure, request, lease.life.name),
                 )

@@ -131,6 +131,7 @@ class Renewals(Candidates):
             (write.place, f"{actor} {what} at {format_timestamp(write.ended)}"),
             is_certain=always if is_ordered else partial(self.clocks.precedes, updates.first, write, is_trusting=True),
             cite_hazard=partial(self.cite_former_tenure, write, lease),
+            variant=self.name_rivals(write, lease, holder),
         )
 
     def _find_foreign_updates(self, role: Role, write: Request) -> _Updates | None:

@@ -1,17 +1,22 @@
 """An accepted failure in logs covers its repetition, and no failure with another cause."""
 
+import gzip
+import json
 import tomllib
 
 import pytest
 
 import kubeproof
+from tests.conformance.systems.kubernetes.logs.test_against_specifications import AUDIT
 from tests.conformance.systems.kubernetes.logs.test_causes import RETRIEVING, check_audit_log, make_request
 from tests.conformance.systems.kubernetes.logs.test_components import ACQUIRES, ATTEMPTS, FAILS, klog, saved
-from tests.conformance.systems.kubernetes.logs.test_service import FAILING, FORBIDDEN, URL, check
-from tests.conformance.systems.kubernetes.logs.test_state import NO_LEASE, NO_STORE, SERVES, repeat
+from tests.conformance.systems.kubernetes.logs.test_explanations import NAMESPACE, plant_image, record
+from tests.conformance.systems.kubernetes.logs.test_service import FAILING, FORBIDDEN, REGISTERS, URL, check
+from tests.conformance.systems.kubernetes.logs.test_state import ALONE, NO_LEASE, NO_STORE, SERVES, campaigns, repeat, three
 
 EXPIRED = "x509: certificate has expired"
 GRANTS = "Lease kube-system/kcm expired, resetting it and setting holder to b"
+STALLS = repeat("slow fdatasync took=15s", 60, 120, 15)
 
 
 def fail_server(*errors):
@@ -25,6 +30,10 @@ def fail_candidates(*errors):
 
 def crash(name, *errors, before=()):
     return {name: [*before, *((121 + 10 * number, f"panic: {error}") for number, error in enumerate(errors))]}
+
+
+def fail_kubelet(node):
+    return {"kubelet": [(40, f'"{REGISTERS}" node="{node}"'), *FAILING]}
 
 
 def overlap(former, successor):
@@ -66,6 +75,8 @@ CAUSES = {
         crash("kubelet", "no device: context deadline exceeded"),
         crash("kubelet", "no cgroup: context deadline exceeded", before=repeat(FORBIDDEN, 60, 120, 5)),
     ),
+    "a kubelet": (fail_kubelet("worker-1"), fail_kubelet("worker-1"), fail_kubelet("worker-2")),
+    "stalled disks": (three(a=STALLS, b=STALLS), three(a=STALLS, c=STALLS), three(a=[*ALONE, *campaigns("a", 92, 120)])),
     "two leaders": (overlap("a", "b"), overlap("a", "b"), overlap("b", "a"), overlap("a", "c")),
 }
 
@@ -117,6 +128,34 @@ def test_the_key_of_an_audit_log_has_the_error_of_its_servers(tmp_path):
     fail("etcdserver: request timed out", update_accepted=True)
     assert fail("etcdserver: request timed out") == "holds"
     assert fail("etcdserver: mvcc: database space exceeded") == "unknown"
+
+
+def accept_audit_log(folder, text, **options):
+    (folder / "audit.log").write_text(text)
+    return kubeproof.check(folder / "audit.log", accepted=folder / "accepted.toml", jobs=1, **options).verdict
+
+
+def test_the_key_of_an_unexplained_write_names_its_object(tmp_path):
+    events = record()
+    plant_image(events)
+    text = "".join(f"{json.dumps(event)}\n" for event in events)
+    accept_audit_log(tmp_path, text, update_accepted=True)
+    [key] = tomllib.loads((tmp_path / "accepted.toml").read_text())
+    assert f" of pods {NAMESPACE}/" in key
+    assert key.endswith("-*")
+    assert accept_audit_log(tmp_path, text) == "holds"
+    assert accept_audit_log(tmp_path, text.replace(NAMESPACE, "bank")) == "violated"
+
+
+def test_the_key_of_two_leaders_in_an_audit_log_names_their_machines(tmp_path):
+    file = tmp_path / "accepted.toml"
+    file.write_text('"one_active_leader: leases" = "the test pauses it"')
+    text = gzip.decompress((AUDIT / "two-leaders-replicas.log.gz").read_bytes()).decode()
+    accept_audit_log(tmp_path, text, update_accepted=True)
+    key = "one_active_leader: leases master beside master kube-system/kube-controller-manager"
+    assert tomllib.loads(file.read_text()) == {key: "the test pauses it"}
+    assert accept_audit_log(tmp_path, text) == "holds"
+    assert accept_audit_log(tmp_path, text.replace("master_", "cp-2_")) != "holds"
 
 
 @pytest.mark.parametrize(

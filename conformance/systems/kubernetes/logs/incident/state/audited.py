@@ -12,7 +12,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
     Subject,
     subtract,
 )
-from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import FAILED_ATTEMPTS, RETRY_S
+from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import FAILED_ATTEMPTS
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import RECENT_S, Symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error, shorten_error
 
@@ -29,12 +29,12 @@ def list_tenures(tenures: Iterable[Tenure], end: float, locate: Locate) -> Itera
             yield from subtract([period], [(before.time, after.time) for before, after in tenure.pauses])
 
 
-def find_failing_writes(audited: Audited, end: float, locate: Locate) -> Iterator[Period]:
-    """Yield the period at the end of the logs in which the servers keep answering with errors, and accept no write."""
+def find_failing_writes(audited: Audited, locate: Locate) -> Iterator[Period]:
+    """Yield the series of server errors that no accepted write follows. A read does not end it, since a cache may serve that."""
     failures = sorted(line for line in audited.server_errors if line.time > audited.last_write)
     if len(failures) >= FAILED_ATTEMPTS:
         first, last = failures[0], failures[-1]
-        if last.time - first.time >= LASTING_S and end - last.time <= RETRY_S:
+        if last.time - first.time >= LASTING_S:
             recent = (shorten_error(line.message) for line in reversed(failures) if last.time - line.time <= RECENT_S)
             period = Period(Subject.API, "", Status.DOUBTFUL, first.time, last.time, True, locate(first.place))
             yield period.show(Symptom(max(recent, key=rate_error)))

@@ -10,7 +10,8 @@ _WITH_SYMPTOMS = (Subject.API, Subject.ELECTION, Subject.WITNESS)
 
 def name_failure(id_: str, period: Period) -> str:
     """Return the start of the keys of a period. Only for a state of etcd is that narrow enough."""
-    return f"{id_}: {period.subject} {period.name}".strip()
+    node = "" if period.node in period.name else f"on {period.node}"
+    return f"{id_}: {period.subject} {period.name} {node}".strip()
 
 
 def list_keys(id_: str, period: Period, processes: Sequence[Period] = ()) -> list[str | None]:

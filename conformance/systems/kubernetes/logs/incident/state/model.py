@@ -73,8 +73,8 @@ def build_state(
         if not has_control_plane or period.subject is not Subject.ELECTION or holders.is_of_control_plane(period.name):
             periods.append(period)
     periods += [period for of_lease in beliefs.values() for period in holders.list_holders(of_lease)]
-    periods, remarks = doubt_exits(periods, logs)
     troubles = find_troubles(witnesses, periods, renewals, repairs_of_etcd)
+    periods, remarks = doubt_exits(periods, logs)
     candidates = {belief.name for lease in beliefs if holders.is_of_control_plane(lease) for belief in beliefs[lease]}
     if outside := bystanders - candidates:
         remarks.append(describe_bystanders(outside))

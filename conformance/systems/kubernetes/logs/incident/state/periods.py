@@ -87,6 +87,8 @@ class Period(NamedTuple):
     """Why it lasts, if the logs show that."""
     symptoms: frozenset[Symptom] = frozenset()
     """How its processes fail at its end."""
+    node: str = ""
+    """The node that a kubelet has registered. The name of its log may be the same on each."""
 
     @property
     def span(self) -> Span:

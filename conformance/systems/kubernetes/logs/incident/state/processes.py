@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.symptoms import find_last_symptom
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.errors import rate_error
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILS_TO_START, FAILURES, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILS_TO_START, FAILURES, KUBELET, Kind
 
 RETRY_S = 20.0
 """A failing process logs its next error within this time: an API server renews its Lease every 10 s, with a timeout as long."""
@@ -39,7 +39,7 @@ def is_crash(line: Entry) -> bool:
 
 def is_work(line: Entry) -> bool:
     """Whether a line shows that a scheduler or a controller does its work."""
-    return line.kind is Kind.WORKS or (line.kind is Kind.READY and not line.other)
+    return line.kind is Kind.WORKS or (line.kind is Kind.READY and (not line.other or line.hint == KUBELET))
 
 
 def join_files(logs: Iterable[Log]) -> dict[str, list[Entry]]:

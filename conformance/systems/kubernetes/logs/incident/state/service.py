@@ -7,7 +7,7 @@ A failure starts with a fatal exit, or with repeated requests that the API or et
 - Its errors cease when their cause is repaired, or the others go on for longer than it takes to save all logs. That ends neither
   an exit nor a start which has to log its success.
 
-The failure of a replica is no outage while another one serves.
+The failure of a replica is no outage while another one serves. No kubelet vouches for another.
 """
 
 from collections import defaultdict
@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.logs.incident.state.periods import
 from kubeproof.conformance.systems.kubernetes.logs.incident.state.processes import (
     FAILED_ATTEMPTS,
     RETRY_S,
+    has_replaced,
     is_crash,
     is_of_next_process,
 )
@@ -43,6 +44,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
     API_SERVER,
     ETCD,
     FAILS_TO_READ,
+    KUBELET,
     SCHEDULER,
     Kind,
 )
@@ -77,7 +79,7 @@ def find_troubles(
     troubles = Troubles([], [])
     for witness in witnesses:
         failure = failures.get(witness.name)
-        if failure is None or plane.has_outage_of(witness) or any(_may_succeed(witness, other) for other in running):
+        if failure is None or plane.has_outage_of(witness) or any(plane.resumes(other, witness, failure) for other in running):
             continue
         is_outage = failure.value in (Status.CRASHED, Status.LOST) or failure.duration_s >= LASTING_S
         # A replica that was shut down has done its part once another has taken over, even if that one fails later.
@@ -85,7 +87,7 @@ def find_troubles(
             other for other in witnesses if failure.value == Status.STOPPED and _has_taken_over(other, witness, failure)
         ]
         if not plane.has_substitute(witness, failure, [*running, *successors]):
-            (troubles.periods if is_outage else troubles.unsettled).append(failure)
+            (troubles.periods if is_outage else troubles.unsettled).append(failure._replace(node=_find_node(witness)))
         elif is_outage and failure.value == Status.FAILING and not plane.is_known(failure):
             subject = Subject.API_SERVER if API_SERVER in witness.roles else Subject.CANDIDATE
             troubles.periods.append(failure._replace(subject=subject))
@@ -101,6 +103,12 @@ class _Signs(NamedTuple):
     quiet_end: float
     """That of its last line, unless that is an error."""
     end: float
+
+
+def _join_signs(witness: Witness, others: Sequence[_Signs], time: float) -> _Signs:
+    """Return the latest signs in the logs that reach back to a time. One that starts much later may be of another cluster."""
+    near = [signs for signs in others if signs.start <= time + COLLECTION_S]
+    return _Signs(*map(max, zip(_collect_signs(witness), *near, strict=True))) if near else _collect_signs(witness)
 
 
 def _collect_signs(witness: Witness) -> _Signs:
@@ -121,15 +129,16 @@ class _ControlPlane:
         self._failing = [period for period in known if period.is_open and period.is_failure]
         self._audited = audited
         self._repairs = repairs
-        self._signs = [*map(_collect_signs, witnesses)]
         serving = (period for period in known if period.value == Status.SERVING)
-        self._signs += [_Signs(period.start, period.start, period.end, period.end) for period in serving]
-        self._signs += [_Signs(tenure.start, tenure.start, tenure.end, tenure.end) for tenure in audited]
+        self._of_servers = [_Signs(period.start, period.start, period.end, period.end) for period in serving]
+        self._of_servers += [_collect_signs(witness) for witness in witnesses if API_SERVER in witness.roles]
+        self._of_components = [_collect_signs(witness) for witness in witnesses if witness.roles]
+        self._of_components += [_Signs(tenure.start, tenure.start, tenure.end, tenure.end) for tenure in audited]
+        self._of_kubelets = [_collect_signs(witness) for witness in witnesses if not witness.roles]
 
-    def _join_signs(self, time: float) -> _Signs:
-        """Return the latest signs in the logs that reach back to a time. One that starts much later may be of another cluster."""
-        near = [signs for signs in self._signs if signs.start <= time + COLLECTION_S]
-        return _Signs(*map(max, zip(*near, strict=True)))
+    def _list_signs(self, witness: Witness) -> list[_Signs]:
+        """Return the signs that tell something about a witness. Each kubelet has a machine and a network of its own."""
+        return [*self._of_servers, *self._of_components, *(self._of_kubelets if witness.roles else ())]
 
     def find_failure(self, witness: Witness) -> Period | None:
         """Return the failure of a witness that nothing ends, or else the shutdown of a replica that the others outlast."""
@@ -158,7 +167,11 @@ class _ControlPlane:
 
     def _find_last_service(self, witness: Witness) -> float:
         """Return when a witness has last worked. Of a server or a candidate, the known periods tell when it is back."""
-        times = [line.time for line in witness.lines if _shows_service(line, witness)]
+        times = [line.time for line in witness.lines if _shows_service(line)]
+        # A scheduler campaigns only once it has listed, but a controller manager does so at once. Neither regains a Lease so.
+        lost = max((line.time for line in witness.lines if line.kind is Kind.FAILS), default=-inf)
+        if witness.roles == {SCHEDULER} and lost <= _find_last_tenure(witness):
+            times += [line.time for line in witness.lines if line.kind is Kind.ATTEMPTS]
         for period in self._known[witness.name]:
             if period.value == Status.SERVING:
                 times.append(period.start)
@@ -170,7 +183,7 @@ class _ControlPlane:
         """Whether a series of failures has ended, although the process has logged no success since."""
         last = max(line.last_time for line in series)
         later = [line for line in witness.lines if line.time > last and not line.error]
-        signs = self._join_signs(last)
+        signs = _join_signs(witness, self._list_signs(witness), last)
         if restart := next((line for line in reversed(later) if line.kind in _STARTS), None):
             return signs.end - restart.time > RETRY_S
         pause_s = max((following.time - line.last_time for line, following in pairwise(series)), default=0.0)
@@ -185,7 +198,8 @@ class _ControlPlane:
         if signs.quiet_end - last > COLLECTION_S:
             return True
         if API_SERVER not in witness.roles and is_access_error(series[-1].error):
-            return signs.last_return > last - CLOCKS_DIFFER_S
+            # A server that starts rejects clients for a moment. That it accepts another client says nothing about this one.
+            return _join_signs(witness, self._of_servers, last).last_return > last - CLOCKS_DIFFER_S
         since = max(series[0].time, last - LAG_S)  # A request that waits for its timeout may fail after the repair.
         return signs.last_return > since or find_next(self._repairs, since) < last + COLLECTION_S
 
@@ -193,7 +207,7 @@ class _ControlPlane:
         for period in self._known[witness.name]:
             is_stopped = period.value == Status.STOPPED and period.is_open
             last = witness.lines[-1].time
-            if is_stopped and self._join_signs(last).end - last > TAKEOVER_S:
+            if is_stopped and _join_signs(witness, self._list_signs(witness), last).end - last > TAKEOVER_S:
                 return period._replace(subject=Subject.WITNESS, end=period.start)
         return None
 
@@ -207,6 +221,18 @@ class _ControlPlane:
         roles += [period.name.rpartition("/")[2] for period in self._failing if period.subject is Subject.ELECTION]
         return not witness.roles.isdisjoint(roles)
 
+    def resumes(self, later: Witness, witness: Witness, failure: Period) -> bool:
+        """Whether a log may be that of the next process of a witness, and shows that process at work."""
+        first, last = later.lines[0], later.lines[-1]
+        # A supervisor waits for at most this long. A log that starts later may be of another cluster.
+        is_late = failure.value != Status.STOPPED and first.time > witness.lines[-1].time + COLLECTION_S
+        if is_late or not _may_succeed(witness, later):
+            return False
+        if API_SERVER not in witness.roles and _find_last_tenure(witness) > -inf:
+            return _find_last_tenure(later) > -inf
+        has_run_on = not last.error and last.time - first.time > RETRY_S
+        return has_run_on or has_replaced(last, witness.lines[-1]) or self._find_last_service(later) > -inf
+
     def has_substitute(self, witness: Witness, failure: Period, running: Sequence[Witness]) -> bool:
         """Whether other replicas serve in each role of a witness. Nothing stands in for a kubelet."""
         near = [other for other in running if other.lines[0].time <= witness.lines[-1].time + COLLECTION_S]
@@ -216,19 +242,25 @@ class _ControlPlane:
     def _list_substitutes(self, witness: Witness, role: str, failure: Period, others: Sequence[Witness]) -> Iterator[str]:
         replicas = [other for other in others if role in other.roles and not other.may_be_extension]
         if role == API_SERVER:
-            yield from (other.name for other in replicas if failure.end - other.lines[-1].time < STALE_S)
+            # A healthy server is silent for minutes, but so is a dead one. That suffices only beside a planned shutdown.
+            writes = [*map(_find_last_tenure, others), *(tenure.end for tenure in self._audited)]
+            is_served = failure.value == Status.STOPPED or max(writes, default=-inf) > failure.start + CLOCKS_DIFFER_S
+            for other in replicas:
+                has_run_on = any(line.last_time > failure.start and not line.is_unserved for line in other.lines)
+                is_stale = failure.end - other.lines[-1].time >= STALE_S
+                if (is_served or has_run_on) and not is_stale and not _is_starting(other, self._find_last_service(other)):
+                    yield other.name
             return
         for tenure in self._audited:
             if tenure.name.endswith(role) and tenure.end > failure.end - CLOCKS_DIFFER_S and tenure.is_open:
                 yield tenure.value
         # A leader and a standby are both silent. But a standby that serves would have taken the Lease of a failed leader.
         held = _find_last_tenure(witness)
-        yield from (other.name for other in replicas if _find_last_tenure(other) >= held)
+        is_planned = failure.value == Status.STOPPED and held == -inf
+        yield from (other.name for other in replicas if is_planned or _find_last_tenure(other) > held)
 
 
-def _shows_service(line: Entry, witness: Witness) -> bool:
-    if line.kind is Kind.ATTEMPTS:  # A scheduler campaigns only once it has listed, but a controller manager does so at once.
-        return witness.roles == {SCHEDULER}
+def _shows_service(line: Entry) -> bool:
     return line.kind in (Kind.ACQUIRES, Kind.RENEWS, Kind.WORKS) or (line.kind is Kind.READY and line.hint != ETCD)
 
 
@@ -280,15 +312,17 @@ def _find_last_tenure(witness: Witness) -> float:
     return max((line.time for line in witness.lines if line.kind in kinds), default=-inf)
 
 
+def _find_node(witness: Witness) -> str:
+    return next((line.other for line in reversed(witness.lines) if line.kind is Kind.READY and line.hint == KUBELET), "")
+
+
 def _has_taken_over(other: Witness, witness: Witness, stop: Period) -> bool:
     return other is not witness and API_SERVER not in witness.roles and _find_last_tenure(other) > stop.start
 
 
 def _may_succeed(earlier: Witness, later: Witness) -> bool:
-    """Whether a log may be that of the next process of another. Then only the later one tells how that process is."""
+    """Whether a log may be that of the next process of another."""
     first, last = later.lines[0], earlier.lines[-1]
-    if first.time > last.time + COLLECTION_S:  # A supervisor waits for at most this long.
-        return False
     if earlier.roles:
         return first.log in last.log.possible_successors
     return not later.roles and last.time < first.time and not all(compare_names(earlier.name, later.name))

@@ -188,6 +188,7 @@ APPLIES_SLOWLY = "applies a request slowly"
 SYNCS_SLOWLY = "syncs its disk slowly"
 QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
+_NODE = r"(?:\W{1,4}(?:node\W{1,4})?(?P<other>[a-z0-9][a-z0-9.-]{0,252}))?"
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
 PATTERNS = (
@@ -354,7 +355,7 @@ PATTERNS = (
     _pattern(Kind.BEGINS, '"Starting" version', rf'{_UNQUOTED}controllermanager\.go:\d+\] "Starting" version', MANAGER),
     _pattern(Kind.BEGINS, "external host was not specified", f"{_UNQUOTED}external host was not specified", API_SERVER),
     _pattern(Kind.BEGINS, 'msg="Starting ', r'msg="Starting (?:k3s|rke2)(?: agent)? v\d', BUNDLE),
-    _pattern(Kind.READY, "uccessfully ", "Successfully registered node", KUBELET),
+    _pattern(Kind.READY, "uccessfully ", rf"Successfully registered node{_REGISTERED}", KUBELET),
     _pattern(Kind.READY, "ready to serve client requests", "", ETCD),
     _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
     _pattern(Kind.SERVES, "Starting APIServiceRegistrationController"),

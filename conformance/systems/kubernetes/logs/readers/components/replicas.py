@@ -3,17 +3,19 @@
 A later log may continue an earlier one if both have the same role, and do not overlap. It does so if it has the same member of
 etcd or the same process, or if one name only adds words or a container's id to the other. It does not if the names differ just
 as those of two concurrent logs do, since such words name machines. All else is left open, in `Log.possible_successors`.
+
+Logs that have the same lines, down to the microsecond, are copies of one.
 """
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from itertools import combinations, groupby
 from operator import attrgetter
 from os.path import dirname
 
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILS_TO_START, FAILURES, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import ETCD, FAILS_TO_START, FAILURES, Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.roles import find_roles
 
 Difference = tuple[tuple[str, ...], tuple[str, ...]]
@@ -70,6 +72,7 @@ def compare_names(first: str, second: str) -> Difference:
 
 def join_replicas(logs: Sequence[Log]) -> None:
     """Give the logs of each replica one name, and note the logs that may continue them."""
+    _join_copies(logs)
     by_name: dict[str, list[Log]] = defaultdict(list)
     for log in logs:
         by_name[log.name].append(log)
@@ -98,6 +101,18 @@ def join_replicas(logs: Sequence[Log]) -> None:
         if len({log.name for log in replica.logs}) > 1:
             for log in replica.logs:
                 log.name = short if short and short_names.count(short) == 1 else replica.name
+
+
+def _join_copies(logs: Sequence[Log]) -> None:
+    """Give each copy of a log, such as an earlier download, the name of the latest one. Members of etcd have their ids."""
+    writers: dict[tuple[float, Kind, str, str, str], Log] = {}
+    for log in sorted(logs, key=lambda log: (-log.lines[-1].last_time, len(log.name))):
+        # Two processes may well log the same within one second.
+        exact = [line for line in log.lines if line.time % 1 and not line.member]
+        owners = [writers.setdefault((line.time, line.kind, line.pid, line.other, line.error), log) for line in exact]
+        for original, shared in Counter(owner for owner in owners if owner.path != log.path).most_common(1):
+            if shared >= min(2, len(log.lines)) and ETCD not in find_roles(log.name, log.lines):
+                log.name = original.name
 
 
 def _compare_concurrent(parts: Sequence[_Replica]) -> Iterator[Difference]:
