@@ -188,7 +188,7 @@ APPLIES_SLOWLY = "applies a request slowly"
 SYNCS_SLOWLY = "syncs its disk slowly"
 QUERIES_SLOWLY = "waits for a slow SQL query of its datastore"
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
-_NODE = r"(?:\W{1,4}(?:node\W{1,4})?(?P<other>[a-z0-9][a-z0-9.-]{0,252}))?"
+_REGISTERED = r"(?:\W{1,4}(?:node\W{1,4})?(?P<other>[a-z0-9][a-z0-9.-]{0,252}))?"
 
 # A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
 PATTERNS = (
