@@ -31,7 +31,8 @@ RUNS_FACTOR_MAX = 5
 STEPS_FACTOR_MAX = 2
 """How far a budget is exceeded to replace the runs that excused failures have ended."""
 COVERING_RUNS_MAX = 60
-"""How many further runs may look for the features that only ended runs have had."""
+"""How many further runs may look for the features and trials that only ended runs have had."""
+_STEP = "the step"
 
 
 class Plan(NamedTuple):
@@ -114,8 +115,7 @@ def replace_ended_runs(plan: Plan, tally: Tally, processors: int, limits: Limits
     share_max = RUNS_FACTOR_MAX if plan.runs else STEPS_FACTOR_MAX
 
     def is_done() -> bool:
-        is_covered = tally.has_enough_whole_runs(plan) and tally.interrupted <= tally.judged
-        return is_covered or tally.measure_share(plan) >= share_max
+        return tally.has_enough_whole_runs(plan) or tally.measure_share(plan) >= share_max
 
     if is_done():
         return
@@ -128,19 +128,23 @@ def replace_ended_runs(plan: Plan, tally: Tally, processors: int, limits: Limits
 
 
 def cover_features(plan: Plan, tally: Tally, limits: Limits) -> None:
-    """Take further runs until each feature of an ended run was in a whole one, too. Raises InvalidInput and LimitReached."""
-    if tally.of_ended <= tally.of_whole or not tally.has_enough_whole_runs(plan):
-        return
+    """Take further runs until each feature and trial of an ended run is checked. Raises InvalidInput and LimitReached."""
     runs_max = tally.runs + COVERING_RUNS_MAX
+
+    def is_done() -> bool:
+        return (tally.of_ended <= tally.of_whole and tally.interrupted <= tally.judged) or tally.runs >= runs_max
+
+    if is_done() or not tally.has_enough_whole_runs(plan):
+        return
     with open_library(plan.node) as library, throttle_collector():
         for seed in count(plan.seed + tally.runs):
-            lacking = tally.of_ended - tally.of_whole
-            if not lacking or tally.runs >= runs_max:
+            if is_done():
                 return
             limits.check()
             features = draw_features(seed, library.options, plan.given, plan.members)
+            lacking = (tally.of_ended - tally.of_whole) | (tally.interrupted - tally.judged)
             # Some settings are rare, so only the seeds that draw one are taken. Which steps a run has shows only afterwards.
-            if lacking & features.name_settings() or not all("=" in name for name in lacking):
+            if lacking & {*features.name_settings(), *features.trials} or any(name.startswith(_STEP) for name in lacking):
                 tally.add(_count_run(draw_run(library, features), plan.hazards))
 
 
@@ -184,7 +188,7 @@ def _count_run(run: Run, hazards: Sequence[Hazard]) -> Tally:
     record = run.cluster.record
     tally = Tally(1, len(run.cluster.history), judged=record.judged, interrupted=record.interrupted)
     features = run.cluster.features.name_settings()
-    features |= {step.name for step in run.cluster.history if step.event or step.name == SNAPSHOT}
+    features |= {f"{_STEP} `{step.name}`" for step in run.cluster.history if step.event or step.name == SNAPSHOT}
     if run.is_whole:
         tally.of_whole = features
         tally.whole_runs = 1

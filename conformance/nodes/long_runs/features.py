@@ -57,8 +57,8 @@ class Features(Struct, frozen=True, forbid_unknown_fields=True):
     trials: tuple[Trial, ...]
 
     def name_settings(self) -> set[str]:
-        """Return the size and each option of a run, as in `pre_vote=true`."""
-        return {f"{name}={str(value).lower()}" for name, value in {"members": self.members, **self.options}.items()}
+        """Return the size and each option of a run, in backticks, as in `pre_vote=true`."""
+        return {f"`{name}={str(value).lower()}`" for name, value in {"members": self.members, **self.options}.items()}
 
 
 def draw_features(

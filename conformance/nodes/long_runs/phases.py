@@ -21,7 +21,7 @@ def add_phases(plan: Plan, tally: Tally, account: Account) -> None:
             account.used.add(phase)
     begun = {f"trial `{trial}`": trial in tally.judged for trial in sorted(tally.judged | tally.interrupted)}
     if tally.has_enough_whole_runs(plan):  # The whole runs may all lack the option or the step that a failure needs.
-        begun |= {f"recovery with `{feature}`": feature in tally.of_whole for feature in sorted(tally.of_ended)}
+        begun |= {f"recovery with {feature}": feature in tally.of_whole for feature in sorted(tally.of_ended)}
     for name, is_checked in begun.items():
         phase = Demand(DemandKind.PHASE, name, f"the {name} was not checked: an excused failure has ended it in each run", FIX)
         account.demands.append(phase)

@@ -1,7 +1,11 @@
 """Tells whether a node still has a known bug, by a short run that shows it in the shipped release.
 
 The sources of a checkout cannot tell that, since a bug can be fixed in many places, and a command has none. reproductions.ndjson
-has a line for each cause of each hazard. It is the `options` of a Run that `kubeproof explore --node` has saved for that cause.
+has a line for each cause of each hazard.
+
+To make a line, or to replace one that no longer fails on a new release, run `kubeproof explore --node NAME --forbid ID`, with
+another `--seed` until it meets the cause. Then take `head -n 1 FILE | jq -c .options` of the file that it names for the replay.
+Prefer a run with few steps, which the changes of a checkout disturb least.
 """
 
 from pathlib import Path

@@ -7,7 +7,7 @@ from msgspec import json
 
 import kubeproof
 from kubeproof.conformance.nodes.long_runs import campaign, flaws, reproductions, stalls, trials
-from kubeproof.conformance.nodes.long_runs.campaign import Plan
+from kubeproof.conformance.nodes.long_runs.campaign import Plan, Tally
 from kubeproof.conformance.nodes.long_runs.cluster import Cluster
 from kubeproof.conformance.nodes.long_runs.hazards import HAZARDS, Hazard, list_hazards, list_unguaranteed
 from kubeproof.conformance.nodes.long_runs.libraries import open_library
@@ -30,6 +30,7 @@ from tests.commands import run
 def _shorten_runs(monkeypatch, tmp_path):
     """No run has a storm, unless a test plants a failure in its place."""
     monkeypatch.setattr(Storm, "blow", lambda _: None)
+    monkeypatch.setattr(campaign, "COVERING_RUNS_MAX", 20)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
@@ -76,10 +77,16 @@ def test_nor_is_a_step_that_always_ends_its_run(monkeypatch):
             raise Failed("no_panic", "here", "it fails")
 
     monkeypatch.setattr(Storm, "blow", blow)
-    monkeypatch.setattr(campaign, "COVERING_RUNS_MAX", 15)
     monkeypatch.setitem(trials._TRIALS, "restart", lambda _: None)
     result, _ = check("no_panic: here")
-    assert (result.verdict, "`restart`" in result.message) == (Verdict.UNKNOWN, True)
+    assert (result.verdict, "the step `restart`" in result.message) == (Verdict.UNKNOWN, True)
+
+
+def test_further_runs_look_for_a_trial_that_a_failure_has_interrupted():
+    plan = Plan("reference", {}, 1, 1)
+    tally = Tally(runs=1, whole_runs=1, interrupted={"failover"})
+    campaign.cover_features(plan, tally, Limits())
+    assert ("failover" in tally.judged, tally.runs < 5) == (True, True)
 
 
 @pytest.mark.parametrize(("property_", "verdict"), [("no_panic", Verdict.UNKNOWN), ("leader_stays", Verdict.HOLDS)])
