@@ -154,12 +154,12 @@ def test_each_cause_of_a_hazard_has_one_reproduction():
     assert sorted((saved.node, saved.key.partition(": ")[2]) for saved in REPRODUCTIONS) == sorted(causes)
 
 
-@pytest.mark.parametrize("has_calm", [pytest.param(False, marks=pytest.mark.long), pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.long
 @pytest.mark.parametrize("name", PROGRAMS)
-def test_each_reproduction_fails_on_its_release(name, has_calm):
+def test_each_reproduction_fails_on_its_release(name):
     if reason := PROGRAMS[name].explain_not_built():
         pytest.skip(reason)
-    causes = [saved.key.partition(": ")[2] for saved in REPRODUCTIONS if (saved.node, saved.has_calm) == (name, has_calm)]
+    causes = [saved.key.partition(": ")[2] for saved in REPRODUCTIONS if saved.node == name]
     with open_library(name) as library:
         assert [cause for cause in causes if not reproductions.is_reproduced(library, cause)] == []
 
